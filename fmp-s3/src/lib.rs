@@ -33,7 +33,7 @@ pub const PART_BYTES: u64 = 8 << 20;
 
 /// How long a storage is waited for in the middle of a file, in all pauses for one part together. Giving up would lose the parts that
 /// were sent or fetched already.
-const PATIENCE: Duration = Duration::from_hours(1);
+const UPLOAD_PATIENCE: Duration = Duration::from_hours(1);
 
 /// The keys of a storage.
 #[derive(Debug, Clone)]
@@ -166,7 +166,7 @@ impl Storage {
             let end = bytes.min(fetched + PART_BYTES);
             let mut request = Request { range: Some((fetched, end)), ..Request::new("GET", &key, "") };
             if fetched > 0 {
-                request.patience = PATIENCE;
+                request.patience = UPLOAD_PATIENCE;
             }
             to.write_all(&self.connection.send(&request)?.body)?;
             fetched = end;

@@ -6,7 +6,7 @@
 use std::{fmt::Write as _, fs::File, path::Path};
 
 use crate::{
-    PART_BYTES, PATIENCE, Storage, StorageError, answer,
+    PART_BYTES, Storage, StorageError, UPLOAD_PATIENCE, answer,
     connection::Request,
     content::{Content, Part},
     encoded,
@@ -51,7 +51,7 @@ impl Storage {
         for (number, begin) in (1_u32..).zip((0..bytes).step_by(usize::try_from(PART_BYTES).unwrap_or(usize::MAX))) {
             let content = Content::Part(Part { file, begin, bytes: PART_BYTES.min(bytes - begin) });
             let query = format!("partNumber={number}&{upload}");
-            let request = Request { content, patience: PATIENCE, ..Request::new("PUT", key, &query) };
+            let request = Request { content, patience: UPLOAD_PATIENCE, ..Request::new("PUT", key, &query) };
             let tag = self.connection.send(&request)?.tag.ok_or(StorageError::Unreadable)?;
             _ = write!(parts, "<Part><PartNumber>{number}</PartNumber><ETag>{tag}</ETag></Part>");
         }
@@ -61,7 +61,7 @@ impl Storage {
     /// Lets the storage join the parts.
     fn complete(&self, name: &str, upload: &str, parts: &str, bytes: u64) -> Result<(), StorageError> {
         let (content, key) = (Content::Text(parts), self.key(name));
-        let request = Request { content, patience: PATIENCE, ..Request::new("POST", &key, upload) };
+        let request = Request { content, patience: UPLOAD_PATIENCE, ..Request::new("POST", &key, upload) };
         match self.connection.text(&request) {
             Ok(done) if done.contains("<CompleteMultipartUpload") => Ok(()),
             Ok(_) => Err(StorageError::Unreadable),

@@ -132,6 +132,7 @@ impl Running {
             return failed(format!("it could not be stored: {}", with_causes(&error)));
         }
         self.write("");
+        abort_given_up(settings, &connection, name);
         let problem = delete_oldest(settings, storage.keep, &connection, name).err();
         let problem =
             problem.map(|error| format!("the oldest ones there could not be deleted: {}", with_causes(&error)));
@@ -146,19 +147,25 @@ fn connect(storage: &StorageSettings) -> Result<Storage, String> {
     Storage::new(storage.bucket.clone(), keys).map_err(|error| with_causes(&error))
 }
 
-/// Deletes the oldest backups in the bucket, unless all stay, and the parts of uploads that were given up.
-fn delete_oldest(settings: &BackupSettings, keep: u16, connection: &Storage, made: &str) -> Result<(), StorageError> {
-    let Some((own_id, now)) = id_and_time_of_backup(&settings.cluster, made) else { return Ok(()) };
+/// Deletes the parts of uploads that were given up. `made` is the backup that was stored just now, so it has the storage's time.
+fn abort_given_up(settings: &BackupSettings, connection: &Storage, made: &str) {
+    let Some((own_id, _)) = id_and_time_of_backup(&settings.cluster, made) else { return };
     // Without the number of the etcd: mains that were lost have left uploads of an earlier one.
     let of_cluster = format!("{}-{}", settings.cluster, own_id.split_once('.').map_or(own_id, |(id, _)| id));
-    // The clock of the storage: the new backup was stored just now.
-    let stored_at = connection.list(made).ok().and_then(|stored| stored.first()?.time);
-    if let Some(now) = stored_at {
-        abort(connection, &of_cluster, |begun| begun.is_some_and(|begun| begun + GIVEN_UP_S < now));
+    match connection.list(made).map(|stored| stored.first().and_then(|stored| stored.time)) {
+        Ok(Some(now)) => abort(connection, &of_cluster, |begun| begun.is_some_and(|begun| begun + GIVEN_UP_S < now)),
+        Ok(None) => {
+            answer::explain("interrupted uploads stay in the bucket: it does not list the new backup with a time");
+        }
+        Err(error) => answer::explain(&format!("interrupted uploads stay in the bucket: {}", with_causes(&error))),
     }
-    if keep == 0 {
+}
+
+/// Deletes the oldest backups in the bucket, unless all stay.
+fn delete_oldest(settings: &BackupSettings, keep: u16, connection: &Storage, made: &str) -> Result<(), StorageError> {
+    let Some((own_id, now)) = id_and_time_of_backup(&settings.cluster, made).filter(|_| keep > 0) else {
         return Ok(());
-    }
+    };
     let since = Generation::of(settings).began(now);
     let stored = connection.list(&format!("{}-{own_id}-", settings.cluster))?;
     let earlier = stored.into_iter().filter(|stored| stored.name != made).filter_map(|stored| {
