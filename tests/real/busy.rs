@@ -26,6 +26,9 @@ const BUSY_TIME: Duration = Duration::from_mins(10);
 
 const WATCHES: usize = 50;
 
+/// Enough senders for 20 requests a second while each answer takes two seconds.
+const SENDERS: usize = 40;
+
 /// A lease that a kubelet renews every ten seconds, so each watch regularly gets an event.
 const WATCHED: &str = "apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases?watch=1&timeoutSeconds=3600\
                        &fieldSelector=metadata.name%3Dwork-1";
@@ -34,10 +37,10 @@ const WATCHED: &str = "apis/coordination.k8s.io/v1/namespaces/kube-node-lease/le
 const FUNCTIONS: usize = 2000;
 
 /// The compilers that run until this value is dropped.
-struct Compilers(Vec<Child>);
+struct Compilers(Child);
 
 impl Compilers {
-    /// Starts two compilers for each processor.
+    /// Starts two compilers for each processor, in one session, as a build does.
     fn start(lab: &Lab) -> Self {
         let source = lab.path_of("busy.rs");
         let function = |number| {
@@ -47,29 +50,24 @@ impl Compilers {
         };
         std::fs::write(&source, (0..FUNCTIONS).map(function).collect::<String>()).expect("the folder can be written");
         // Compilers in one folder would delete each other's temporary files.
-        let script = r#"while :; do rustc --crate-type=rlib -O --out-dir "$1.out$2" "$1" || exit; done"#;
-        let start = |number: usize| {
-            let mut command = Command::new("setsid");
-            command.args(["sh", "-c", script, "sh"]).arg(&source).arg(number.to_string());
-            command.stdin(Stdio::null()).stdout(Stdio::null()).spawn().expect("there is a shell")
-        };
+        let script = r#"seq "$2" | xargs -P "$2" -n 1 sh -c 'while rustc --crate-type=rlib -O --out-dir "$0.out$1" "$0"; do :; done; kill 0' "$1""#;
         let processors = thread::available_parallelism().map_or(1, usize::from);
-        Self((0..processors * 2).map(start).collect())
+        let mut command = Command::new("setsid");
+        command.args(["sh", "-c", script, "sh"]).arg(&source).arg((processors * 2).to_string());
+        Self(command.stdin(Stdio::null()).stdout(Stdio::null()).spawn().expect("there is a shell"))
     }
 
     fn still_run(&mut self) -> Result<(), String> {
-        let ended = self.0.iter_mut().find_map(|child| child.try_wait().ok().flatten());
+        let ended = self.0.try_wait().ok().flatten();
         ended.map_or(Ok(()), |status| Err(format!("a compiler has ended: {status}")))
     }
 }
 
 impl Drop for Compilers {
     fn drop(&mut self) {
-        for child in &mut self.0 {
-            // Each shell leads a session with its compiler.
-            _ = Command::new("kill").args(["-KILL", "--", &format!("-{}", child.id())]).status();
-            _ = child.wait();
-        }
+        // The shell leads the session of all compilers.
+        _ = Command::new("kill").args(["-KILL", "--", &format!("-{}", self.0.id())]).status();
+        _ = self.0.wait();
     }
 }
 
@@ -123,7 +121,7 @@ fn watch(agent: &Agent, is_over: &AtomicBool) -> Result<usize, String> {
 pub(crate) fn run(lab: &Lab) {
     clients::deploy(lab);
     let nodes: Vec<&str> = all_nodes().collect();
-    let clients = Clients::start(lab, &lab.path_of("cluster.toml"), &nodes);
+    let clients = Clients::start_with_senders(lab, &lab.path_of("cluster.toml"), &nodes, SENDERS);
     let watches = Watches::start(lab);
     let since = now().replace('T', " ");
     let mut compilers = Compilers::start(lab);

@@ -10,7 +10,7 @@ use std::{
     os::fd::AsFd as _,
     path::Path,
     sync::{
-        Arc,
+        Arc, Mutex,
         mpsc::{self, Receiver, RecvTimeoutError, Sender},
     },
     thread::{self, JoinHandle},
@@ -20,14 +20,15 @@ use std::{
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use serde_json::{Value, json};
 use ureq::{
-    Agent,
+    Agent, Body,
+    http::Response,
     tls::{Certificate, ClientCert, PemItem, PrivateKey, RootCerts, TlsConfig, parse_pem},
 };
 
 use crate::{
     entrance::ENTRANCE,
     interrupted,
-    lab::{EVENT_TIMEOUT, Lab, WORKS, fixture, network_namespace, wait_for},
+    lab::{EVENT_TIMEOUT, Lab, MAINS, WORKS, fixture, network_namespace, wait_for},
     runner::say,
     workload,
 };
@@ -38,7 +39,7 @@ const NODE_PORT: u16 = 30081;
 /// The object that the client of the API writes and reads, as in the fixture.
 const CONFIG_MAP: &str = "written-by-a-client";
 
-/// The time from the beginning of one request to the beginning of the next one. A slow answer delays the next request.
+/// The time from the beginning of one request to the beginning of the next one. A request is later if all senders still wait.
 const INTERVAL: Duration = Duration::from_millis(50);
 
 /// The time limit for one attempt, and for its connection. Both suit a computer that runs all machines on two processors.
@@ -54,7 +55,7 @@ const MOST_SHOWN: usize = 20;
 /// The clients that run during one planned change.
 pub(crate) struct Clients([Client; 2]);
 
-/// A client that sends one request after another in a thread of its own.
+/// A client that sends requests in threads of its own.
 struct Client {
     name: &'static str,
     end: Sender<()>,
@@ -70,6 +71,8 @@ struct Requests {
     first: Vec<SocketAddr>,
     /// The addresses of the second attempts.
     second: Vec<SocketAddr>,
+    /// How many requests may wait for their answers at the same time.
+    senders: usize,
 }
 
 /// What a client has counted.
@@ -136,22 +139,30 @@ impl Clients {
     /// Starts the clients, and returns when both get steady answers. They use the entrance of the API and these nodes. The planned
     /// change must keep all of these nodes. The `cluster.toml` `file` names the authority that signs their certificate.
     pub(crate) fn start(lab: &Lab, file: &Path, nodes: &[&str]) -> Self {
+        Self::start_with_senders(lab, file, nodes, 1)
+    }
+
+    /// Like [`Clients::start`], but each client has this many requests under way before it waits.
+    pub(crate) fn start_with_senders(lab: &Lab, file: &Path, nodes: &[&str], senders: usize) -> Self {
         let (mains, works): (Vec<&str>, Vec<&str>) = nodes.iter().partition(|node| node.starts_with("main-"));
         let at = |names: &[&str], port: u16| -> Vec<SocketAddr> {
             let address = |name: &&str| SocketAddr::new(lab.address(name).parse().expect("it is an address"), port);
             names.iter().map(address).collect()
         };
         let api = Requests {
-            agent: agent(administrator(lab, file, mains[0])),
-            send: write_and_read,
+            agent: agent(administrator(lab, file, mains[0]), senders),
+            // Senders would overwrite each other's numbers.
+            send: if senders == 1 { write_and_read } else { write_or_read },
             first: vec![ENTRANCE.parse().expect("it is an address")],
             second: at(&mains, 6443),
+            senders,
         };
         let application = Requests {
-            agent: agent(TlsConfig::builder().build()),
+            agent: agent(TlsConfig::builder().build(), senders),
             send: call,
             first: at(&works, NODE_PORT),
             second: at(&works, NODE_PORT),
+            senders,
         };
         Self([Client::start("the API", api), Client::start("the application", application)])
     }
@@ -160,8 +171,7 @@ impl Clients {
     pub(crate) fn end(self, change: &str) -> Vec<String> {
         let mut failures = Vec::new();
         for Client { name, end, thread } in self.0 {
-            // Sending fails if the client has panicked. Then `join` fails too.
-            _ = end.send(());
+            drop(end);
             let counts = thread.join().unwrap_or_else(|_| panic!("{change}: the client of {name} has panicked"));
             say(&format!(
                 "  {change}: {name}: {} requests, {} answered at the second attempt, {} failed twice, longest time without an \
@@ -187,7 +197,7 @@ impl Client {
                 (0..STEADY_REQUESTS).try_for_each(|number| requests.attempt(requests.first_address(number), number))
             });
             _ = tell.send(());
-            requests.send_until(&ended)
+            requests.send_until(ended)
         };
         let thread = thread::Builder::new().name(format!("client of {name}")).spawn(run).expect("a thread can be made");
         assert!(told.recv().is_ok(), "the client of {name} got no steady answers. Its own message says why");
@@ -196,30 +206,38 @@ impl Client {
 }
 
 impl Requests {
-    /// Sends requests until `ended` has a message, or until its sender is dropped because the check has failed.
-    fn send_until(&self, ended: &Receiver<()>) -> Counts {
+    /// Sends requests until the other end of `ended` is dropped.
+    fn send_until(&self, ended: Receiver<()>) -> Counts {
         let began = Instant::now();
-        let mut last_answer = began;
-        let mut counts = Counts::default();
-        loop {
-            let sent = Instant::now();
-            match self.send_twice(counts.requests) {
-                Ok(attempts) => {
-                    counts.answered_later += attempts - 1;
-                    counts.longest_gap = counts.longest_gap.max(last_answer.elapsed());
-                    last_answer = Instant::now();
-                }
-                Err(why) => {
-                    let after = sent.duration_since(began).as_secs_f64();
-                    counts.failures.push(format!("the request after {after:.1} s: {why}"));
-                }
-            }
-            counts.requests += 1;
-            if ended.recv_timeout(INTERVAL.saturating_sub(sent.elapsed())) != Err(RecvTimeoutError::Timeout) {
+        // The sender that holds this lock waits for the time of the next request.
+        let turn = Mutex::new((ended, began, 0));
+        let next = || {
+            let (ended, due, number) = &mut *turn.lock().expect("no sender has panicked");
+            let is_due =
+                ended.recv_timeout(due.saturating_duration_since(Instant::now())) == Err(RecvTimeoutError::Timeout);
+            (*due, *number) = ((*due + INTERVAL).max(Instant::now()), *number + 1);
+            is_due.then_some(*number)
+        };
+        let counted = Mutex::new((Counts::default(), began));
+        let send = || {
+            enter_lab_network();
+            while let Some(number) = next() {
+                let after = began.elapsed().as_secs_f64();
+                let result = self.send_twice(number);
+                let (counts, last_answer) = &mut *counted.lock().expect("no sender has panicked");
+                counts.requests += 1;
                 counts.longest_gap = counts.longest_gap.max(last_answer.elapsed());
-                return counts;
+                match result {
+                    Ok(attempts) => {
+                        counts.answered_later += attempts - 1;
+                        *last_answer = Instant::now();
+                    }
+                    Err(why) => counts.failures.push(format!("the request after {after:.1} s: {why}")),
+                }
             }
-        }
+        };
+        thread::scope(|scope| (0..self.senders).for_each(|_| _ = scope.spawn(send)));
+        counted.into_inner().expect("no sender has panicked").0
     }
 
     /// Sends a request. If it fails, sends it once more, to the first other address that accepts a connection. Returns the number
@@ -246,32 +264,55 @@ impl Requests {
 
 /// Writes a number to the object in the API, and reads the object.
 fn write_and_read(agent: &Agent, address: SocketAddr, number: usize) -> Result<(), String> {
-    let url = format!("https://{address}/api/v1/namespaces/default/configmaps/{CONFIG_MAP}");
-    let number = number.to_string();
-    let object = json!({
-        "apiVersion": "v1",
-        "kind": "ConfigMap",
-        "metadata": { "name": CONFIG_MAP },
-        "data": { "number": number },
-    });
-    let text = |error: ureq::Error| error.to_string();
-    let mut written = agent.put(&url).content_type("application/json").send(object.to_string()).map_err(text)?;
-    // The connection is used again only if the answer was read to its end.
-    written.body_mut().read_to_string().map_err(text)?;
-    let answer = agent.get(&url).call().map_err(text)?.body_mut().read_to_string().map_err(text)?;
-    let seen: Value = serde_json::from_str(&answer).map_err(|error| format!("{error}: {answer}"))?;
-    if seen["data"]["number"] == *number { Ok(()) } else { Err(format!("{number} was written, but read: {answer}")) }
+    let request = agent.put(url(address, CONFIG_MAP)).content_type("application/json");
+    read_to_end(request.send(object(CONFIG_MAP, number)))?;
+    let seen = read(agent, address)?;
+    if seen["data"]["number"] == *number.to_string() {
+        Ok(())
+    } else {
+        Err(format!("{number} was written, but read: {seen}"))
+    }
+}
+
+/// Writes an object with every second request, and reads one with the others. Writes that are under way at the same time go to
+/// different objects, because API servers would repeat them until one has no conflict.
+fn write_or_read(agent: &Agent, address: SocketAddr, number: usize) -> Result<(), String> {
+    if !number.is_multiple_of(2) {
+        return read(agent, address).map(drop);
+    }
+    let name = format!("{CONFIG_MAP}-{}", number % 200);
+    let request = agent.patch(url(address, &name) + "?fieldManager=client");
+    read_to_end(request.content_type("application/apply-patch+yaml").send(object(&name, number))).map(drop)
+}
+
+fn object(name: &str, number: usize) -> String {
+    let data = json!({ "number": number.to_string() });
+    json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": { "name": name }, "data": data }).to_string()
+}
+
+fn read(agent: &Agent, address: SocketAddr) -> Result<Value, String> {
+    let answer = read_to_end(agent.get(url(address, CONFIG_MAP)).call())?;
+    serde_json::from_str(&answer).map_err(|error| format!("{error}: {answer}"))
+}
+
+/// Returns the text of an answer. A connection is used again only if its answer was read to the end.
+fn read_to_end(answer: Result<Response<Body>, ureq::Error>) -> Result<String, String> {
+    answer.and_then(|mut answer| answer.body_mut().read_to_string()).map_err(|error| error.to_string())
+}
+
+fn url(address: SocketAddr, name: &str) -> String {
+    format!("https://{address}/api/v1/namespaces/default/configmaps/{name}")
 }
 
 /// Calls the application. The number has no meaning there.
 fn call(agent: &Agent, address: SocketAddr, _: usize) -> Result<(), String> {
-    let text = |error: ureq::Error| error.to_string();
-    let mut answer = agent.get(format!("http://{address}/cgi-bin/who")).call().map_err(text)?;
-    answer.body_mut().read_to_string().map_err(text).map(drop)
+    read_to_end(agent.get(format!("http://{address}/cgi-bin/who")).call()).map(drop)
 }
 
-fn agent(tls: TlsConfig) -> Agent {
+fn agent(tls: TlsConfig, senders: usize) -> Agent {
     let config = Agent::config_builder().tls_config(tls).proxy(None);
+    let config =
+        config.max_idle_connections(senders * WORKS.len() + MAINS.len()).max_idle_connections_per_host(senders);
     let config = config.timeout_connect(Some(CONNECT_TIMEOUT)).timeout_global(Some(ATTEMPT_TIMEOUT));
     config.build().new_agent()
 }
@@ -287,7 +328,7 @@ pub(crate) fn administrator(lab: &Lab, file: &Path, main: &str) -> TlsConfig {
         Ok(PemItem::Certificate(certificate)) => Some(certificate),
         _ => None,
     });
-    #[expect(deprecated, reason = "it lacks post-quantum algorithms; the API of Kubernetes 1.29 has none either")]
+    #[expect(deprecated, reason = "it lacks post-quantum algorithms, which API servers do not require")]
     let ring = rustls::crypto::ring::default_provider();
     TlsConfig::builder()
         .root_certs(RootCerts::from(trusted))
