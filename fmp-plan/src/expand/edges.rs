@@ -36,7 +36,9 @@ pub(super) fn connect(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle], d
         let drain_and_restart = drain_and_restart(sides, deltas, drafts, *handle);
         for earlier in changing_dependencies.nearest(*handle) {
             if let Some((_, last)) = drafts.first_and_last_step(earlier) {
-                let restart_step = drain_and_restart.as_ref().filter(|_| belongs_to_node_disruption(sides, earlier));
+                let restart_step = drain_and_restart
+                    .as_ref()
+                    .filter(|_| comes_after_drain(sides, &mut changing_dependencies, earlier));
                 drafts.order(restart_step.map_or(first, |(_, restart_step)| *restart_step), last);
             }
         }
@@ -110,6 +112,13 @@ fn drain_and_restart(sides: Sides<'_>, deltas: &[Delta], drafts: &Drafts, unit: 
     let Some(Task::Unit { pods: Pods::Leave(_), .. }) = task else { return None };
     let node = sides.desired.id(unit).scope.node()?;
     Some((drafts.shared_step(node, DRAIN)?, drafts.shared_step(node, STEP_AFTER_DRAIN)?))
+}
+
+/// Whether a change of the resource has to wait until pods have left the node. So does a new image while containerd changes, too.
+fn comes_after_drain(sides: Sides<'_>, changing: &mut ChangingDependencies<'_>, handle: Handle) -> bool {
+    let belongs = |handle: Handle| belongs_to_node_disruption(sides, handle);
+    let is_image = matches!(sides.desired.resource(handle), Resource::Image(_));
+    belongs(handle) || (is_image && changing.nearest(handle).into_iter().any(belongs))
 }
 
 /// Whether a change of the resource belongs to the disruption for which pods leave the node.
