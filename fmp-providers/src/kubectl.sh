@@ -7,3 +7,6 @@ config=/etc/kubernetes/super-admin.conf
 # By default, kubectl stores the API's list of kinds in the home directory and uses it for six hours. Here it can't store anything,
 # so it leaves no files on the host and always knows the current kinds.
 export HOME=/root KUBECACHEDIR=/dev/null
+# An administrator's file ~/.kube/kuberc could change the defaults of commands. With `delete --interactive`, kubectl would delete
+# nothing and still succeed.
+export KUBERC=off

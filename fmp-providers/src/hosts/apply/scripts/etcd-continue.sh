@@ -22,6 +22,8 @@ if [ "$(cat "$before/command" 2>/dev/null)" != "$command" ] || [ ! -d "$data/mem
         *'"leader":'[1-9]*) stale etcd "no leader" "a leader" ;;
     esac
     [ ! -d "$data/member" ] || room $(($(stat -c %s "$data/member/snap/db") + 67108864)) "$data/member"
+    etcdutl=$(sed -n 's/^program //p' ./var/lib/fmp/ledger/artifact%2Fetcdutl 2>/dev/null | tail -n 1)
+    [ -f ".$etcdutl" ] || stale etcdutl "etcd's program for snapshots" absent
     [ -s ./var/lib/fmp/cluster-id ] || stale /var/lib/fmp/cluster-id "the cluster's id" absent
     read -r cluster <./var/lib/fmp/cluster-id
     begin
@@ -40,7 +42,7 @@ if [ "$(cat "$before/command" 2>/dev/null)" != "$command" ] || [ ! -d "$data/mem
     if [ -d "$data/member" ]; then
         # A learner that has received nothing yet has an empty database, with the revision 0 or 1. So has a member that was never
         # ready. Its consent says that it may have nothing.
-        case $(etcdctl -w json snapshot status "$data/member/snap/db" 2>/dev/null) in
+        case $(".$etcdutl" -w json snapshot status "$data/member/snap/db" 2>/dev/null) in
             *'"revision":'[2-9]* | *'"revision":1'[0-9]*) found=objects ;;
             *'"revision":'[01]*) found=nothing ;;
             *) found=damage ;;
@@ -52,7 +54,7 @@ if [ "$(cat "$before/command" 2>/dev/null)" != "$command" ] || [ ! -d "$data/mem
         fi
         remove_folders "${restored#.}" "${before#.}"
         # The token has the number of this run, so that members of an earlier etcd can't belong to the new one.
-        etcdctl snapshot restore "$data/member/snap/db" --skip-hash-check --data-dir="$restored" \
+        ".$etcdutl" snapshot restore "$data/member/snap/db" --skip-hash-check --data-dir="$restored" \
             --name="$member" --initial-cluster="$member=$peer_url" --initial-advertise-peer-urls="$peer_url" \
             --initial-cluster-token="$cluster-$epoch" --bump-revision=1000000000 --mark-compacted >&2 || exit 1
         sync

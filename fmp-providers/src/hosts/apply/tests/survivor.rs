@@ -3,11 +3,10 @@
 use super::*;
 use crate::hosts::testing::recorded_call;
 
-/// An `etcdctl` for a member without a leader. Its database has this revision.
-fn etcdctl(revision: u32) -> String {
+/// An `etcdutl` that finds this revision in a database.
+fn etcdutl(revision: u32) -> String {
     format!(
         "case \"$*\" in
-            *'endpoint status') exit 1 ;;
             *'snapshot status'*) echo '{{\"hash\":1,\"revision\":{revision},\"totalKey\":18}}' ;;
             *'snapshot restore'*)
                 for word; do case $word in --data-dir=*) to=${{word#*=}}/member ;; esac; done
@@ -19,7 +18,10 @@ fn etcdctl(revision: u32) -> String {
 fn lab(revision: u32) -> Lab {
     let lab = Lab::new();
     lab.add_program("systemctl", "");
-    lab.add_program("etcdctl", &etcdctl(revision));
+    // The member has no leader. From etcd 3.6 on, etcdctl can't read or restore a snapshot.
+    lab.add_program("etcdctl", "exit 1");
+    lab.add_program("etcdutl", &etcdutl(revision));
+    lab.write_file("/var/lib/fmp/ledger/artifact%2Fetcdutl", "kind artifact\nprogram /programs/etcdutl\n");
     lab.write_file("/var/lib/fmp/cluster-id", "c0ffee\n");
     lab.write_file("/var/lib/fmp/etcd-born", "");
     lab.write_file("/var/lib/etcd/member/snap/db", "objects");
@@ -100,7 +102,7 @@ async fn a_member_that_was_never_ready_may_have_no_objects() {
     for (revision, is_damaged) in [(0, false), (1, false), (1, true)] {
         let lab = lab(revision);
         if is_damaged {
-            lab.add_program("etcdctl", "exit 1");
+            lab.add_program("etcdutl", "exit 1");
         }
         fs::remove_file(lab.path("a", "/var/lib/fmp/etcd-born")).unwrap();
         assert_eq!(matches!(lab.apply(action()).await.unwrap(), Applied::Stale(_)), is_damaged);
@@ -119,7 +121,8 @@ fn interrupt_before(lab: &Lab, program: u32) {
         lab.add_program(name, &format!("{guard}\ncommand -p {name} \"$@\""));
     }
     lab.add_program("systemctl", guard);
-    lab.add_program("etcdctl", &format!("{guard}\n{}", etcdctl(11)));
+    lab.add_program("etcdctl", &format!("{guard}\nexit 1"));
+    lab.add_program("etcdutl", &format!("{guard}\n{}", etcdutl(11)));
 }
 
 /// After each interruption, etcd can start with the old or with the restored data, or the step finds both and goes on. A member that
