@@ -30,7 +30,6 @@ struct Run {
 }
 
 struct Bench {
-    root: &'static Path,
     cluster: PathBuf,
 }
 
@@ -45,7 +44,7 @@ impl Bench {
             .arg("--file")
             .arg(&self.cluster)
             .arg("--lock")
-            .arg(self.root.join("bundle.lock"))
+            .arg(shared::lock_path())
             .args(args)
             .stdin(Stdio::null())
             .stdout(fs::File::create(self.cluster.with_extension("out")).unwrap())
@@ -85,10 +84,9 @@ fn row(what: &str, unit: &str, mut figures: Vec<f64>) {
 
 #[expect(clippy::print_stdout, reason = "a table of step times")]
 fn main() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let folder = tempfile::tempdir().unwrap();
     let (cluster, spec) = shared::write_cluster(folder.path());
-    let bench = Bench { root, cluster };
+    let bench = Bench { cluster };
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let machines = Local::new(NAME);
     let mut figures: BTreeMap<&str, (&str, Vec<f64>)> = BTreeMap::new();

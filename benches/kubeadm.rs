@@ -4,9 +4,11 @@
 //! favour: it installs neither kube-proxy nor a DNS server, and its images are on the machines before it starts. Work nodes join at the same
 //! time. Main nodes join one after the other, because kubeadm can't add several members to etcd at once.
 //!
-//! The benchmark needs root's rights, systemd-nspawn, `bundle.lock`, and kubeadm with its images:
+//! The benchmark needs root's rights, systemd-nspawn, a bundle of Kubernetes 1.29.15, and kubeadm with its images:
 //!
 //! ```console
+//! $ export FMP_KUBERNETES=1.29.15 FMP_LOCK=target/kubernetes-1.29.lock
+//! $ ./scripts/build-bundle
 //! $ fmp --lock target/kubeadm.lock bundle build --manifest benches/kubeadm/bundle.toml
 //! ```
 
@@ -154,7 +156,7 @@ impl Cluster {
 
 /// Runs `fmp` and returns its output.
 fn fmp(file: &Path, args: &[&str], code: i32) -> String {
-    let lock = Path::new(env!("CARGO_MANIFEST_DIR")).join("bundle.lock");
+    let lock = shared::lock_path();
     let mut command = Command::new(env!("CARGO_BIN_EXE_fmp"));
     command.arg("--file").arg(file).arg("--lock").arg(lock).args(args).stdin(Stdio::null());
     let output = command.output().unwrap();
@@ -167,9 +169,12 @@ fn main() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let folder = tempfile::tempdir().unwrap();
     let (file, spec) = shared::write_cluster(folder.path());
-    let read_lock = |path| lock::read(&root.join(path)).unwrap().unwrap_or_else(|| panic!("{path} does not exist"));
-    let mut lock = read_lock("bundle.lock");
-    lock.merge(read_lock("target/kubeadm.lock"));
+    let read_lock = |path: &Path| {
+        lock::read(&root.join(path)).unwrap().unwrap_or_else(|| panic!("{} does not exist", path.display()))
+    };
+    let mut lock = read_lock(&shared::lock_path());
+    assert_eq!(lock.kubernetes().map(|version| version.minor), Some(29), "kubeadm is that of Kubernetes 1.29");
+    lock.merge(read_lock(Path::new("target/kubeadm.lock")));
     let cache = env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
     let cache = cache.unwrap_or_else(|| PathBuf::from(env::var_os("HOME").unwrap()).join(".cache"));
     let cluster = Cluster {

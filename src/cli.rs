@@ -103,9 +103,12 @@ pub(crate) struct ManArgs {
 /// `fmp init`.
 #[derive(Debug, Args)]
 pub(crate) struct InitArgs {
-    /// The machines of the cluster
-    #[arg(long, value_enum, default_value_t = Kind::Local)]
+    /// The machines of the cluster; with `--platform` the default is `ssh`
+    #[arg(long, value_enum, default_value_t = Kind::Local, default_value_if("platform", "true", "ssh"))]
     pub(crate) environment: Kind,
+    /// Describe a cluster for the Foresight Mobile Platform, with its vendor's requirements
+    #[arg(long)]
+    pub(crate) platform: bool,
 }
 
 /// The machines of a cluster.

@@ -9,6 +9,7 @@ mod manifests;
 mod output;
 mod referenced_files;
 mod session;
+mod simulated_lock;
 
 use clap::Parser;
 

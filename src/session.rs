@@ -10,9 +10,8 @@ use std::{
 
 use fmp::core::{
     NodeName,
-    bundle::{Entry, Lock},
+    bundle::Lock,
     credentials::Credentials,
-    host_program,
     manifest::Unread,
     observed::Observed,
     profile::Profiles,
@@ -30,13 +29,7 @@ use fmp_providers::{
 };
 use miette::{IntoDiagnostic, WrapErr, miette};
 
-use crate::{checkout, cli::Paths, manifests, referenced_files};
-
-/// The lock for simulated clusters without a `bundle.lock`: they install nothing, and only need names and versions.
-const SIMULATED_LOCK: &str = include_str!("../fixtures/bundle.lock");
-
-/// The same for simulated clusters with backups, which have more programs.
-const SIMULATED_LOCK_WITH_BACKUP: &str = include_str!("../fixtures/bundle-backup.lock");
+use crate::{checkout, cli::Paths, manifests, referenced_files, simulated_lock};
 
 /// A cluster and everything that belongs to it on this computer.
 #[derive(Debug)]
@@ -190,18 +183,6 @@ fn default_store() -> Option<PathBuf> {
     cache.or_else(|| Some(std::env::home_dir()?.join(".cache"))).map(|cache| cache.join("fmp/store"))
 }
 
-/// The lock for a simulated cluster without a `bundle.lock`.
-fn simulated_lock(spec: &Spec) -> miette::Result<Lock> {
-    let usual = Lock::parse(SIMULATED_LOCK).into_diagnostic()?;
-    let Some(backups) = &spec.backup else { return Ok(usual) };
-    let mut lock = Lock::parse(SIMULATED_LOCK_WITH_BACKUP).into_diagnostic()?;
-    lock.merge(usual);
-    if let Some(program) = lock.entry(host_program::NAME).filter(|_| backups.storage.is_some()).cloned() {
-        lock.insert(Entry { version: host_program::VERSION.to_string(), ..program });
-    }
-    Ok(lock)
-}
-
 /// Makes the connections to the hosts. Each is established when it is first used.
 struct Linker<'s> {
     spec: &'s Spec,
@@ -247,7 +228,7 @@ impl Session {
         let path = paths.lock_path();
         let lock = match (fmp_bundle::lock::read(&path)?, spec.environment, &paths.lock) {
             (Some(lock), ..) => lock,
-            (None, Environment::Sim, None) => simulated_lock(&spec)?,
+            (None, Environment::Sim, None) => simulated_lock::of(&spec)?,
             (None, ..) => return Err(missing_lock_error(&path)),
         };
         let folder = paths.folder().to_owned();

@@ -7,6 +7,8 @@ mod applied;
 #[path = "cli/backup.rs"]
 mod backup;
 mod support;
+#[path = "cli/versions.rs"]
+mod versions;
 
 use std::{
     fs,

@@ -1,12 +1,13 @@
 //! The cluster that both benchmarks bring up, and where the time of a run of `fmp apply` goes.
 
 use std::{
-    fs,
+    env, fs,
     path::{Path, PathBuf},
     time::Duration,
 };
 
 use fmp::{
+    bundle::lock,
     core::{
         profile::Profiles,
         spec::{self, Spec},
@@ -19,10 +20,17 @@ use fmp::{
 /// The name of the cluster.
 pub(crate) const NAME: &str = "fmp-bench";
 
+/// The path of the bundle's lock. The cluster has its version of Kubernetes.
+pub(crate) fn lock_path() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(env::var_os("FMP_LOCK").unwrap_or_else(|| "bundle.lock".into()))
+}
+
 /// Writes the `cluster.toml` of the cluster into `folder`. Returns the path of the file, and what it describes.
 pub(crate) fn write_cluster(folder: &Path) -> (PathBuf, Spec) {
     let fixture = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/local-7/cluster.toml");
-    let (file, text) = (folder.join("cluster.toml"), fs::read_to_string(fixture).unwrap().replace("fmp-local", NAME));
+    let version = lock::read(&lock_path()).unwrap().and_then(|lock| lock.kubernetes()).unwrap().to_string();
+    let text = fs::read_to_string(fixture).unwrap().replace("fmp-local", NAME).replace("1.29.15", &version);
+    let file = folder.join("cluster.toml");
     fs::write(&file, &text).unwrap();
     (file, spec::parse("cluster.toml", &text, &Profiles::shipped()).unwrap())
 }

@@ -4,6 +4,9 @@
 //! `build [--prepare COMMAND] LOCK STORE [SOURCE…] [without RELEASE…]` writes the file LOCK. The program prefers the named kinds
 //! of sources (`url`, `go`, …). Without such a name, it downloads release files from the servers that answer. If a release has to
 //! be built on this computer, the program first runs COMMAND with bash. COMMAND can install compilers.
+//!
+//! The version of Kubernetes is that in the environment variable `FMP_KUBERNETES`, or that of an existing LOCK, or the newest. A LOCK
+//! of another version is replaced.
 
 use std::{
     env,
@@ -18,7 +21,7 @@ use fmp_bundle::{
     Manifest, Selected, Selection, Store, Tools,
     lock::{self, SourceKind},
 };
-use fmp_core::host_program;
+use fmp_core::{KubeVersion, host_program};
 
 fn main() -> ExitCode {
     let Err(error) = run(&env::args().skip(1).collect::<Vec<_>>()) else { return ExitCode::SUCCESS };
@@ -36,7 +39,10 @@ fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
         return Err("usage: build [--prepare COMMAND] LOCK STORE [SOURCE…] [without RELEASE…]".into());
     };
     let (lock_file, store) = (Path::new(lock_file), Store::open(store)?);
-    let mut locked = lock::read(lock_file)?;
+    let locked = lock::read(lock_file)?;
+    let named = env::var("FMP_KUBERNETES").ok().map(|version| version.parse()).transpose()?;
+    let kubernetes = named.or_else(|| locked.as_ref()?.kubernetes()).unwrap_or(KubeVersion::NEWEST);
+    let mut locked = locked.filter(|locked| locked.kubernetes() == Some(kubernetes));
     // The program for hosts has to follow its sources. With the invented digest of an outline, no earlier build of it is kept.
     if let (Some(locked), Some(entry)) = (&mut locked, Manifest::shipped().outline().entry(host_program::NAME)) {
         locked.insert(entry.clone());
@@ -45,7 +51,8 @@ fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
     let prefer = choice.next().unwrap_or_default().iter().map(|kind| kind.parse());
     let prefer = prefer.collect::<Result<Vec<SourceKind>, _>>()?;
     let selection = Selection { prefer: &prefer, without: choice.next().unwrap_or_default(), locked: locked.as_ref() };
-    let Selected { manifest, .. } = Manifest::shipped().select(&selection, &|manifest| Some(manifest.whole()))?;
+    let Selected { manifest, .. } =
+        Manifest::shipped().for_kubernetes(kubernetes)?.select(&selection, &|manifest| Some(manifest.whole()))?;
     let is_built =
         manifest.outline().entries().any(|entry| !matches!(entry.source, SourceKind::Url | SourceKind::File));
     if let (true, Some(command)) = (is_built, prepare)

@@ -145,6 +145,11 @@ impl Lock {
         self.0.get(name)
     }
 
+    /// The version of Kubernetes in the bundle. `None` if the bundle has no kubelet of a released version.
+    pub fn kubernetes(&self) -> Option<crate::KubeVersion> {
+        self.entry("kubelet")?.version.parse().ok()
+    }
+
     /// All artifacts, sorted by name.
     pub fn entries(&self) -> impl ExactSizeIterator<Item = &Entry> {
         self.0.values()

@@ -11,6 +11,20 @@ pub struct KubeVersion {
     pub patch: u16,
 }
 
+impl KubeVersion {
+    /// The version with which new clusters start.
+    pub const NEWEST: Self = Self { minor: 37, patch: 3 };
+
+    /// The oldest minor version that still gets fixes from upstream.
+    pub const OLDEST_MAINTAINED_MINOR: u16 = 35;
+
+    /// One release of each minor version that FMP supports, the oldest first: the newest that was known when FMP learned it.
+    pub const KNOWN: &[&str] = &[
+        "1.25.16", "1.26.15", "1.27.16", "1.28.15", "1.29.15", "1.30.14", "1.31.14", "1.32.13", "1.33.13", "1.34.11",
+        "1.35.12", "1.36.8", "1.37.3",
+    ];
+}
+
 /// The error for a text that is not a version of Kubernetes.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 #[error("`{0}` is not a version of Kubernetes: write it as 1.29.15, with all three numbers")]
@@ -48,6 +62,13 @@ mod tests {
         assert_eq!("1.29.15".parse(), Ok(version));
         assert_eq!("v1.29.15".parse(), Ok(version));
         assert_eq!(version.to_string(), "1.29.15");
+    }
+
+    #[test]
+    fn known_versions_lead_to_the_newest_without_a_gap() {
+        let known: Vec<KubeVersion> = KubeVersion::KNOWN.iter().map(|text| text.parse().unwrap()).collect();
+        assert!(known.iter().map(|version| version.minor).eq(25..=KubeVersion::NEWEST.minor));
+        assert_eq!(known.last(), Some(&KubeVersion::NEWEST));
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! Plays seeds of simulated runs for some time, in two threads, and prints the violations.
 //!
 //! Usage: `cargo run -p fmp-sim --example soak -- [KIND] SECONDS [FIRST_SEED [HOW_MANY]]`. KIND is `all`, `installs` (only
-//! installations of three mains and four work nodes, each with at least one fault), `day-two`, `upkeep`, `data-loss`
-//! or `rotation`.
+//! installations of three mains and four work nodes, each with at least one fault), `day-two`, `upkeep`, `data-loss`,
+//! `rotation` or `minors`.
 #![expect(clippy::disallowed_methods, clippy::print_stdout, reason = "a program that takes the time and tells")]
 
 use std::{
@@ -47,6 +47,7 @@ enum SeedKind {
     Upkeep,
     DataLoss,
     Rotation,
+    Minors,
 }
 
 /// Whether a seed installs three mains and four work nodes on machines without a cluster. Every seed has at least one fault.
@@ -64,8 +65,9 @@ fn main() {
         Some("upkeep") => SeedKind::Upkeep,
         Some("data-loss") => SeedKind::DataLoss,
         Some("rotation") => SeedKind::Rotation,
+        Some("minors") => SeedKind::Minors,
         Some(other) => {
-            println!("`{other}` is none of all, installs, day-two, upkeep, data-loss, rotation");
+            println!("`{other}` is none of all, installs, day-two, upkeep, data-loss, rotation, minors");
             process::exit(2);
         }
     };
@@ -91,6 +93,7 @@ fn main() {
                         SeedKind::Upkeep => Deck::Upkeep,
                         SeedKind::DataLoss => Deck::DataLoss,
                         SeedKind::Rotation => Deck::Rotation,
+                        SeedKind::Minors => Deck::Minors,
                     };
                     let report = scenario::run_of(deck, &mut catalog, seed).expect("every seed is a scenario");
                     add_report(&mut sum.lock().unwrap_or_else(PoisonError::into_inner), report);

@@ -32,6 +32,9 @@ const DATA_LOSS_SEEDS: u64 = 100;
 /// How many seeds each test run plays in which keys are replaced.
 const ROTATION_SEEDS: u64 = 100;
 
+/// How many seeds each test run plays with any version of Kubernetes.
+const MINORS_SEEDS: u64 = 40;
+
 /// Seeds of the first deck that once violated an invariant. They stay in this list after the cause was fixed:
 ///
 /// - 117: The API had already given up a node that was cut off, but the node's own pods continued. A restart there takes
@@ -122,6 +125,11 @@ fn no_accident_and_no_mistake_in_the_file_loses_data_without_a_consent() {
 #[test]
 fn no_rotation_of_a_key_loses_data_or_etcds_quorum() {
     check(Deck::Rotation, ROTATION_SEEDS);
+}
+
+#[test]
+fn no_seed_with_any_version_of_kubernetes_violates_an_invariant() {
+    check(Deck::Minors, MINORS_SEEDS);
 }
 
 /// Plays the first seed of each kind without faults, and checks which steps are done.

@@ -2,6 +2,9 @@
 #
 # A small program does this, so that it can run while `fmp` itself is still being compiled.
 
+# The lock that the scripts write and the tests on machines read.
+bundle_lock=${FMP_LOCK:-bundle.lock}
+
 # Releases that only the checks of scripts/full need.
 rarely_used=(traefik traefik-image metallb-controller metallb-controller-image registry)
 # Releases that the cluster of fixtures/local-7 does not need.
@@ -18,5 +21,8 @@ build_fmp() { cargo build --quiet --package fmp --package fmp-bundle --bin fmp; 
 # files whose servers answer. Go and a C compiler are installed only if something has to be built here.
 fill_store() {
     local prepare='set -euo pipefail; . scripts/lib/common.sh; . scripts/lib/prerequisites.sh; need_sources'
-    "$target/debug/examples/build" --prepare "$prepare" bundle.lock "$store" "$@"
+    "$target/debug/examples/build" --prepare "$prepare" "$bundle_lock" "$store" "$@"
 }
+
+# locked_kubernetes: prints the version of Kubernetes in the lock.
+locked_kubernetes() { sed -n '/^\[artifact\.kubelet\]$/,/^version/s/^version = "\(.*\)"$/\1/p' "$bundle_lock"; }

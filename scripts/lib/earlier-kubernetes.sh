@@ -1,12 +1,12 @@
-# Builds the programs of an earlier minor version of Kubernetes, from which tests upgrade a cluster. Writes a lock with only these
+# Builds the programs of the minor version of Kubernetes before that in bundle.lock, from which tests upgrade a cluster. Writes a lock with only these
 # programs to the file that FMP_EARLIER_LOCK names, or to target/earlier-kubernetes.lock. Existing files are not built again.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 . scripts/lib/prerequisites.sh
 . scripts/lib/bundle.sh
 
-# As in tests/real/upgrade.rs.
-version=1.28.15
+IFS=. read -r _ minor _ <<<"$(locked_kubernetes)"
+version=$(grep --only-matching --max-count=1 "\"1\.$((minor - 1))\.[0-9]*\"," fmp-core/src/version.rs | tr -d '",')
 lock=${FMP_EARLIER_LOCK:-target/earlier-kubernetes.lock}
 
 need_builders
@@ -20,5 +20,5 @@ trap 'rm --force "$description"' EXIT
     sed "/^\[release\.etcd\]/,\$d; s/^version = .*/version = \"$version\"/" >"$description"
 mkdir --parents "$(dirname "$lock")"
 say "building Kubernetes $version"
-"$target/debug/fmp" --lock "$lock" --store "$store" bundle build --manifest "$description" --from go
+"$target/debug/fmp" --lock "$lock" --store "$store" bundle build --update --manifest "$description" --from go
 say "$lock has been written"

@@ -9,8 +9,6 @@ set -euo pipefail
 source=fixtures/platform
 archive=$target/platform
 lock=$target/platform.lock
-# As Weaviate's go.mod says.
-go_needed=1.25
 # Without caches it takes a quarter of an hour on two processors.
 minutes=120
 

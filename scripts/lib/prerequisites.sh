@@ -1,8 +1,8 @@
 # Programs that this computer needs to build FMP and to run a local cluster. On Debian missing ones are installed.
 
-# The oldest version of Go that builds all modules in fmp-bundle/bundle.toml, as their go.mod files say. A script can ask for a
-# newer one.
-go_needed=${go_needed:-1.23}
+# The oldest version of Go that is used. If a module needs a newer one, Go downloads it like a module.
+go_needed=1.23
+export GOTOOLCHAIN=auto
 
 # Programs, each with the Debian package that contains it.
 build_programs=(cc:gcc git:git)
@@ -28,10 +28,12 @@ need_builders() {
     install_packages $(packages_for "${build_programs[@]}")
 }
 
-# Installs everything that is needed to build the bundle: Go, the static C library, and apt's package lists.
+# Installs everything that is needed to build the bundle: Go, the static libraries libc and libseccomp, and apt's package lists.
 need_sources() {
     has_go || install_go
     [[ -e $(cc -print-file-name=libc.a) ]] || install_packages libc6-dev
+    [[ -e $(cc -print-file-name=libseccomp.a) ]] || install_packages libseccomp-dev
+    install_packages $(packages_for pkg-config:pkgconf)
     apt-cache show busybox-static >/dev/null 2>&1 || apt-get update --quiet=2
 }
 

@@ -75,6 +75,9 @@ pub(crate) async fn run(paths: &Paths, args: &ApplyArgs) -> miette::Result<Exit>
         output::print_note("nothing was changed");
         return Ok(Exit::Blocked);
     }
+    if let Some(finding) = fmp_core::check::unmaintained_version(&session.spec, &observed) {
+        output::print_note(super::check::paragraph(&finding).trim_end());
+    }
     // Without a question nobody sees the plan, and these notes may say that the file is an old copy.
     let notes = plan.notes.iter().filter(|note| args.yes && note.about == "cluster.toml");
     notes.for_each(|note| output::print_note(&format!("{}: {}", note.about, note.what)));

@@ -125,8 +125,7 @@ fn bundle_description(paths: &Paths, named: Option<&Path>, spec: Option<&Spec>) 
     let shipped = Manifest::shipped();
     let Some(spec) = spec else { return Ok(shipped) };
     // The version of Kubernetes is in `cluster.toml`.
-    let kubernetes = "kubernetes".parse().into_diagnostic()?;
-    Ok(shipped.with_versions([(kubernetes, spec.kubernetes.to_string())].into())?)
+    Ok(shipped.for_kubernetes(spec.kubernetes)?)
 }
 
 fn verify(paths: &Paths) -> miette::Result<Exit> {

@@ -6,6 +6,7 @@ use std::{
     path::Path,
 };
 
+use fmp_core::{KubeVersion, bundle::Lock};
 use miette::{IntoDiagnostic, WrapErr};
 
 use crate::{
@@ -18,6 +19,9 @@ const LOCAL: &str = include_str!("../../fixtures/local-7/cluster.toml");
 const SIM: &str = include_str!("../../fixtures/sim-7/cluster.toml");
 const SSH: &str = include_str!("../../fixtures/ssh-7/cluster.toml");
 
+/// The version of Kubernetes in these texts. It is the newest that the platform allows.
+const FOR_PLATFORM: KubeVersion = KubeVersion { minor: 29, patch: 15 };
+
 /// The schema is part of the program, so editors need no network.
 const SCHEMA: &str = include_str!("../../docs/cluster.schema.json");
 const SCHEMA_NAME: &str = "cluster.schema.json";
@@ -27,11 +31,9 @@ const SCHEMA_TITLE: &str = "\"title\": \"cluster.toml of FMP\"";
 
 /// `fmp init`. Refuses to overwrite an existing file.
 pub(crate) fn run(paths: &Paths, args: &InitArgs) -> miette::Result<Exit> {
-    let text = match args.environment {
-        Kind::Local => LOCAL,
-        Kind::Ssh => SSH,
-        Kind::Sim => SIM,
-    };
+    // The commands that need the lock report a damaged one.
+    let lock = fmp_bundle::lock::read(&paths.lock_path()).ok().flatten();
+    let text = text(args, lock.as_ref().and_then(Lock::kubernetes));
     let path = &paths.file;
     let mut file = OpenOptions::new()
         .write(true)
@@ -47,6 +49,21 @@ pub(crate) fn run(paths: &Paths, args: &InitArgs) -> miette::Result<Exit> {
     ));
     write_schema(&path.with_file_name(SCHEMA_NAME))?;
     Ok(Exit::Success)
+}
+
+/// The text of the first `cluster.toml`. `locked` is the version of Kubernetes in an existing `bundle.lock`.
+fn text(args: &InitArgs, locked: Option<KubeVersion>) -> String {
+    let text = match args.environment {
+        Kind::Local => LOCAL,
+        Kind::Ssh => SSH,
+        Kind::Sim => SIM,
+    };
+    let with_version = |version: KubeVersion| text.replace(&FOR_PLATFORM.to_string(), &version.to_string());
+    if args.platform {
+        with_version(locked.filter(|locked| locked.minor <= FOR_PLATFORM.minor).unwrap_or(FOR_PLATFORM))
+    } else {
+        with_version(locked.unwrap_or(KubeVersion::NEWEST)).replace("\"fmp-23.12\"", "\"general\"")
+    }
 }
 
 /// Writes the schema. Replaces the schema of another version, and no other file.

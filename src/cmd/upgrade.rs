@@ -1,7 +1,7 @@
 //! Checks, before the first step of an upgrade to another minor version of Kubernetes, that the upgrade can come to its end. There
 //! is no way back from an upgrade that stopped half-way.
 
-use fmp_core::{observed::Observed, resource::Check};
+use fmp_core::{Severity, check, observed::Observed, resource::Check};
 use fmp_plan::{
     Action, Plan,
     action::Evict,
@@ -45,6 +45,9 @@ pub(crate) async fn check(
     let is_spared = |problem: &Problem| are_spared && problem.kind == Kind::NodeNotReady;
     let stopping = problems.iter().filter(|problem| stops_upgrade(problem) && !is_spared(problem));
     let mut obstacles: Vec<String> = stopping.map(told).collect();
+    let findings = check::all(&session.spec, &observed).into_iter();
+    let unfit = findings.filter(|finding| finding.check == check::OF_VERSION && finding.severity == Severity::Error);
+    obstacles.extend(unfit.map(|finding| format!("{}: {}; {}", finding.subject, finding.message, finding.fix)));
     if connections.world.is_none() {
         obstacles.extend(told_by_mains(session, connections, plan).await);
     }

@@ -7,10 +7,10 @@ use fmp::planner::plan::Verb;
 
 use crate::{
     backup, clients,
-    lab::{Lab, all_nodes, built_path},
+    lab::{Lab, all_nodes, built_path, kubernetes},
     restore::only_file,
     runner::say,
-    upgrade::{EARLIER, LATER, check_versions, earlier_lock},
+    upgrade::{check_versions, earlier_lock, with_version},
 };
 
 /// The command that builds the programs of the earlier releases.
@@ -31,6 +31,11 @@ const RELEASES: [Release; 2] = [
 ];
 
 pub(crate) fn run(lab: &Lab) {
+    assert_eq!(
+        kubernetes().minor,
+        29,
+        "earlier releases know no later Kubernetes: use `scripts/full earlier-releases`"
+    );
     let programs = built_path("FMP_EARLIER", "earlier");
     for release in &RELEASES {
         say(&format!("  a cluster of the release {}", release.commit));
@@ -41,11 +46,11 @@ pub(crate) fn run(lab: &Lab) {
 /// Creates a cluster with `program`, which is that of an earlier release. All further changes are made by this program.
 fn take_over(lab: &Lab, release: &Release, program: &Path) {
     assert!(program.exists(), "there is no {}. This command builds it: {BUILD}", program.display());
-    let lock = earlier_lock(lab);
+    let (lock, earlier) = earlier_lock(lab);
     let (key, section) = backup::create_key(lab);
     let section = if release.makes_backups { section.as_str() } else { "" };
     let with_its_settings = |text: &str| with_settings(text, release.settings) + section;
-    let file = lab.write_variant("released.toml", |text| with_its_settings(text).replace(LATER, EARLIER));
+    let file = lab.write_variant("released.toml", |text| with_version(&with_its_settings(text), earlier));
     let run_released = |args: &[&str]| {
         let mut command = Command::new(program);
         command.arg("--file").arg(&file).arg("--lock").arg(&lock).args(args);
@@ -76,7 +81,7 @@ fn take_over(lab: &Lab, release: &Release, program: &Path) {
     let later = lab.write_variant("released-later.toml", with_its_settings);
     let nodes: Vec<&str> = all_nodes().collect();
     let (_, failures) = clients::apply(lab, &later, &nodes, "upgrade of a cluster of an earlier release");
-    check_versions(lab, LATER);
+    check_versions(lab, kubernetes());
     clients::check_no_failures(&failures);
     lab.destroy_for(&later);
 }

@@ -91,9 +91,9 @@ impl Drop for OtherCluster<'_> {
 /// hosts. FMP must not change this main.
 fn the_address_of_another_clusters_host(lab: &Lab) {
     let (cluster, node, address) = OTHER_CLUSTER;
-    let file = lab.path_of("other.toml");
+    let (file, version) = (lab.path_of("other.toml"), crate::lab::kubernetes());
     let text = format!(
-        "[cluster]\nname = \"{cluster}\"\nprofile = \"local\"\nkubernetes = \"1.29.15\"\n\
+        "[cluster]\nname = \"{cluster}\"\nprofile = \"local\"\nkubernetes = \"{version}\"\n\
          [environment]\nkind = \"local\"\n\
          [network]\nmode = \"routed\"\npods = \"10.244.0.0/16\"\nservices = \"10.96.0.0/16\"\n\
          [entrance.api]\nkind = \"none\"\n[nodes.{node}]\nrole = \"main\"\naddress = \"{address}\"\n"

@@ -28,7 +28,7 @@ use tokio::{
     time::timeout,
 };
 
-pub(crate) use crate::places::{built_path, bundled_program, lock_path, network_namespace, operator_key};
+pub(crate) use crate::places::{built_path, bundled_program, kubernetes, lock_path, network_namespace, operator_key};
 
 /// Returns the name of the cluster, which only these tests use.
 pub(crate) fn cluster() -> &'static str {
@@ -543,9 +543,9 @@ pub(crate) fn fixture(path: &str) -> String {
     fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// Returns the text of a `cluster.toml` in `fixtures/`, with the name of the lab's cluster.
+/// Returns the text of a `cluster.toml` in `fixtures/`, with the name of the lab's cluster and the bundle's Kubernetes.
 pub(crate) fn cluster_file(path: &str) -> String {
-    fixture(path).replace("\"fmp-local\"", &format!("\"{}\"", cluster()))
+    fixture(path).replace("\"fmp-local\"", &format!("\"{}\"", cluster())).replace("1.29.15", &kubernetes().to_string())
 }
 
 /// Returns the current time in whole seconds, in the form that Kubernetes uses. Such texts can be compared like times.

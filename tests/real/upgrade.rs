@@ -6,17 +6,13 @@ use std::{
     time::Instant,
 };
 
-use fmp::bundle::lock;
+use fmp::{bundle::lock, core::KubeVersion};
 
 use crate::{
     clients,
-    lab::{EVENT_TIMEOUT, Lab, all_nodes, built_path, lock_path, wait_for},
+    lab::{EVENT_TIMEOUT, Lab, all_nodes, built_path, kubernetes, lock_path, wait_for},
     runner::say,
 };
-
-/// The version with which the cluster begins, and the version in the lab's `cluster.toml`.
-pub(crate) const EARLIER: &str = "1.28.15";
-pub(crate) const LATER: &str = "1.29.15";
 
 /// The command that writes the lock of the earlier version.
 const BUILD_EARLIER: &str = "bash scripts/lib/earlier-kubernetes.sh";
@@ -38,41 +34,47 @@ fn upgrade(lab: &Lab, kills: u64) {
     let (file, nodes) = (lab.path_of("cluster.toml"), all_nodes().collect::<Vec<_>>());
     let (_, failures) = clients::apply_with_kills(lab, &file, &nodes, "upgrade", kills);
     lab.is_in_sync(&["plan", "--deep"]);
-    check_versions(lab, LATER);
+    check_versions(lab, kubernetes());
     clients::wait_for_replicas(lab, &file);
     clients::check_no_failures(&failures);
 }
 
 /// Creates a cluster with the earlier version, and the application for the clients.
 fn bring_up_earlier(lab: &Lab) {
-    let lock = earlier_lock(lab);
-    let file = lab.write_variant("earlier.toml", |text| text.replace(LATER, EARLIER));
+    let (lock, earlier) = earlier_lock(lab);
+    let file = lab.write_variant("earlier.toml", |text| with_version(text, earlier));
     let began = Instant::now();
     lab.run(lab.command_with(&file, &lock, &["apply", "--yes"]), None).exits(0);
-    say(&format!("  bring-up with Kubernetes {EARLIER}: {:.0} s", began.elapsed().as_secs_f64()));
-    check_versions(lab, EARLIER);
+    say(&format!("  bring-up with Kubernetes {earlier}: {:.0} s", began.elapsed().as_secs_f64()));
+    check_versions(lab, earlier);
     clients::deploy(lab);
 }
 
-/// Returns the path of a lock with the programs of the earlier version. Everything else is as in the lab's lock, so that the upgrade
-/// changes only Kubernetes.
-pub(crate) fn earlier_lock(lab: &Lab) -> PathBuf {
+/// Replaces the version of Kubernetes in the text of the lab's `cluster.toml`.
+pub(crate) fn with_version(text: &str, version: KubeVersion) -> String {
+    text.replace(&kubernetes().to_string(), &version.to_string())
+}
+
+/// Returns the path of a lock with the programs of the previous minor version, and this version. Everything else is as in the lab's
+/// lock, so that the upgrade changes only Kubernetes.
+pub(crate) fn earlier_lock(lab: &Lab) -> (PathBuf, KubeVersion) {
     let path = built_path("FMP_EARLIER_LOCK", "earlier-kubernetes.lock");
     let read = |path: &Path| lock::read(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     let Some(earlier) = read(&path) else {
         panic!("there is no {}. This command writes it: {BUILD_EARLIER}", path.display())
     };
-    let version = earlier.entry("kubelet").map(|entry| entry.version.as_str());
-    assert_eq!(version, Some(EARLIER), "the kubelet in {}. This command writes it: {BUILD_EARLIER}", path.display());
+    let version = earlier.kubernetes().expect("the lock has Kubernetes");
+    let is_previous = version.minor + 1 == kubernetes().minor;
+    assert!(is_previous, "{} has Kubernetes {version}. This command writes it: {BUILD_EARLIER}", path.display());
     let mut whole = read(&lock_path()).expect("the runner has checked that it is there");
     whole.merge(earlier);
     let file = lab.path_of("earlier.lock");
     lock::write(&file, &whole).expect("the target directory can be written");
-    file
+    (file, version)
 }
 
 /// Checks that all nodes are Ready, and that their kubelets and an apiserver have this version.
-pub(crate) fn check_versions(lab: &Lab, version: &str) {
+pub(crate) fn check_versions(lab: &Lab, version: KubeVersion) {
     let wanted = format!("v{version}");
     wait_for("all nodes are Ready with this version", EVENT_TIMEOUT, || {
         let nodes = lab.nodes_by_fmp();

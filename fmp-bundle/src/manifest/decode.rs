@@ -8,6 +8,7 @@ use std::{
 use fmp_core::{
     bundle::{ArtifactName, Kind, SourceKind},
     os::{self, Manager, Need},
+    profile::KubeMinor,
     resource::{ImageName, full_reference},
     text,
 };
@@ -26,6 +27,8 @@ struct RawManifest {
     prefer: Vec<SourceKind>,
     platform: Option<PathBuf>,
     release: BTreeMap<ArtifactName, RawRelease>,
+    #[serde(default, rename = "from-kubernetes")]
+    from_kubernetes: BTreeMap<KubeMinor, Versions>,
 }
 
 #[derive(Deserialize)]
@@ -68,6 +71,8 @@ struct RawGo {
     #[serde(default)]
     ldflags: Vec<String>,
     cgo: Option<RawCgo>,
+    #[serde(default)]
+    tags: Vec<String>,
     staging: Option<String>,
 }
 
@@ -139,11 +144,12 @@ struct RawAccount {
 pub(super) type Versions = BTreeMap<ArtifactName, String>;
 
 pub(super) fn manifest(text: &str, versions: &Versions) -> Result<Manifest, ManifestError> {
-    let raw: RawManifest = toml::from_str(text).map_err(|source| {
+    let mut raw: RawManifest = toml::from_str(text).map_err(|source| {
         let at = source.span().map_or(text.len(), |span| span.start.min(text.len()));
         let lookalike = text::lookalike_in_syntax(text::lines_at(text, at..at));
         ManifestError::Text { line: 1 + text[..at].matches('\n').count(), source, lookalike }
     })?;
+    raw.follow_kubernetes(versions)?;
     let release = |(name, mut raw): (ArtifactName, RawRelease)| {
         let bad = |source| ManifestError::Release { release: name.clone(), source };
         raw.version = raw.version.map(|described| match versions.get(&name) {
@@ -168,6 +174,28 @@ pub(super) fn manifest(text: &str, versions: &Versions) -> Result<Manifest, Mani
         packages_left_out: false,
         folder: PathBuf::new(),
     })
+}
+
+impl RawManifest {
+    /// Gives the releases the versions that `[from-kubernetes]` has for the version of Kubernetes. Removes releases that have
+    /// a version only with a later Kubernetes, unless `versions` has one.
+    fn follow_kubernetes(&mut self, versions: &Versions) -> Result<(), ManifestError> {
+        let described = || self.release.get("kubernetes")?.version.as_ref();
+        let kubernetes = versions.get("kubernetes").or_else(described);
+        let minor = kubernetes.and_then(|version| without_v(version).split('.').nth(1)?.parse().ok()).map(KubeMinor);
+        for (first, row) in &self.from_kubernetes {
+            for (name, version) in row {
+                let unknown = || ManifestError::Unknown { release: name.to_string() };
+                let release = self.release.get_mut(name).ok_or_else(unknown)?;
+                if minor >= Some(*first) || (release.version.is_none() && versions.contains_key(name)) {
+                    release.version = Some(version.clone());
+                }
+            }
+        }
+        let comes_later = |name: &ArtifactName| self.from_kubernetes.values().any(|row| row.contains_key(name));
+        self.release.retain(|name, release| release.version.is_some() || !comes_later(name));
+        Ok(())
+    }
 }
 
 /// Checks that each artifact belongs to only one release, and that each image is made from a program of the bundle.
@@ -263,13 +291,15 @@ impl RawUrl {
 impl RawGo {
     fn source(self, words: &Placeholders<'_>) -> Result<Source, BadRelease> {
         let fill = |flag: &String| words.fill(flag, None);
+        let packages = self.packages.into_iter().map(|(name, package)| Ok((name, fill(&package)?)));
         Ok(Source::Go(GoModule {
             version: format!("v{}", without_v(words.version)),
-            packages: words.match_artifacts(self.packages, "go.packages")?,
+            packages: words.match_artifacts(packages.collect::<Result<_, BadRelease>>()?, "go.packages")?,
             ldflags: self.ldflags.iter().map(fill).collect::<Result<Vec<_>, _>>()?.join(" "),
             cgo: self.cgo.map_or(Cgo::Off, |RawCgo::Static| Cgo::Static),
             staging: self.staging.as_ref().map(fill).transpose()?,
-            module: self.module,
+            module: fill(&self.module)?,
+            tags: self.tags,
         }))
     }
 }
@@ -390,6 +420,9 @@ impl Placeholders<'_> {
         for (n, word) in ["{major}", "{minor}", "{patch}"].into_iter().enumerate() {
             filled = filled.replace(word, number(n));
         }
+        // From version 2 on, the path of a Go module ends with its major version (<https://go.dev/ref/mod#major-version-suffixes>).
+        let suffix = if ["0", "1"].contains(&number(0)) { String::new() } else { format!("/v{}", number(0)) };
+        filled = filled.replace("{go-major}", &suffix);
         if let Some(name) = name {
             filled = filled.replace("{name}", name.as_str());
         }

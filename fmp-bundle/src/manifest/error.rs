@@ -68,7 +68,9 @@ pub enum ManifestError {
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum BadRelease {
     /// A text has an unknown placeholder.
-    #[error("`{text}` has an unknown placeholder; there are {{name}}, {{version}}, {{major}}, {{minor}} and {{patch}}")]
+    #[error(
+        "`{text}` has an unknown placeholder; there are {{name}}, {{version}}, {{major}}, {{minor}}, {{patch}} and {{go-major}}"
+    )]
     Placeholder {
         /// The text with the placeholder.
         text: String,

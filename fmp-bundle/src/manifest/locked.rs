@@ -2,9 +2,12 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use fmp_core::bundle::{ArtifactName, Entry, Lock, SourceKind};
+use fmp_core::{
+    KubeVersion,
+    bundle::{ArtifactName, Entry, Lock, SourceKind},
+};
 
-use super::{Manifest, ManifestError, Release, decode};
+use super::{Manifest, ManifestError, Release, Source, decode};
 
 /// A release that keeps its version and source in `bundle.lock`, although `bundle.toml` has another version or source.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,18 +30,36 @@ impl fmt::Display for Kept {
 }
 
 impl Manifest {
-    /// Replaces the versions of the releases in `versions`.
+    /// Replaces the versions of the releases in `versions`. With another version of Kubernetes, the other releases get the versions
+    /// that belong to it.
     ///
     /// # Errors
     /// The errors of [`Manifest::parse`], for example if a placeholder can't be filled in for a new version.
     pub fn with_versions(mut self, versions: BTreeMap<ArtifactName, String>) -> Result<Self, ManifestError> {
         self.versions.extend(versions);
-        let again = decode::manifest(&self.text, &self.versions)?.releases.into_iter();
-        let mut again: BTreeMap<ArtifactName, Release> = again.map(|release| (release.name.clone(), release)).collect();
+        let described = decode::manifest(&self.text, &self.versions)?.releases;
+        let is_left_out = |release: &Release| match release.sources.as_slice() {
+            [Source::Debs(_)] => self.packages_left_out,
+            _ => release.artifacts.iter().any(|name| self.left_out.contains(name)),
+        };
         // The text of `bundle.toml` does not have the images of the platform's archive. These images keep their versions.
-        let release = |release: Release| again.remove(&release.name).unwrap_or(release);
-        self.releases = self.releases.into_iter().map(release).collect();
+        let archived =
+            self.releases.iter().filter(|release| matches!(release.sources.as_slice(), [Source::Archived(_)]));
+        self.releases =
+            described.into_iter().filter(|release| !is_left_out(release)).chain(archived.cloned()).collect();
         Ok(self)
+    }
+
+    /// Returns the manifest for this version of Kubernetes.
+    ///
+    /// # Errors
+    /// The errors of [`Manifest::with_versions`].
+    ///
+    /// # Panics
+    /// Never, because `kubernetes` is a valid name.
+    pub fn for_kubernetes(self, version: KubeVersion) -> Result<Self, ManifestError> {
+        let name = "kubernetes".parse().expect("it is a valid name");
+        self.with_versions([(name, version.to_string())].into())
     }
 
     /// Uses the versions and sources in `lock`. Also returns the releases whose version or source in `lock` differs from

@@ -116,6 +116,9 @@ pub(crate) struct GoModule {
     pub(crate) packages: BTreeMap<ArtifactName, String>,
     pub(crate) ldflags: String,
     pub(crate) cgo: Cgo,
+    /// The build tags, which switch optional parts of a program on.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) tags: Vec<String>,
     /// The version of the modules that Kubernetes has in its own folder `staging/`.
     pub(crate) staging: Option<String>,
 }

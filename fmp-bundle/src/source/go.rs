@@ -88,12 +88,13 @@ pub(super) fn make(
         go.current_dir(scratch).env("CGO_ENABLED", cgo).env("CC", &context.tools.cc);
         go
     };
+    let tags = format!("-tags={}", module.tags.join(","));
     // Listing all packages downloads their modules, and `fetch` repeats failed downloads. The build itself then needs no network.
     let mut list = command();
-    list.args(["list", "-deps", "-f", ""]).args(module.packages.values());
+    list.args(["list", &tags, "-deps", "-f", ""]).args(module.packages.values());
     tool::fetch(&mut list, DOWNLOAD_LIMIT, &PAUSES)?;
     let mut go = command();
-    go.args(["build", "-trimpath", "-ldflags"]).arg(format!("{}{link}", module.ldflags));
+    go.args(["build", &tags, "-trimpath", "-ldflags"]).arg(format!("{}{link}", module.ldflags));
     // `bin` gets a trailing slash. So Go treats `bin` as a folder, also if only one package is built.
     go.arg("-o").arg(bin.join("")).args(module.packages.values());
     tool::run(&mut go, BUILD_LIMIT)?;

@@ -18,6 +18,7 @@ mod system;
 mod together;
 mod trials;
 mod unmet;
+mod version;
 
 #[cfg(test)]
 mod tests;
@@ -29,9 +30,10 @@ use std::{
 
 pub use questions::{Questions, questions};
 pub use trials::{Connection, Port, ProgramRefusal, TrialResults, Trials, trials};
+pub use version::{OF_VERSION, unmaintained_version};
 
 use crate::{
-    Finding, NodeName, Severity,
+    Finding, KubeVersion, NodeName, Severity,
     observed::{Fact, HostFacts, Observed},
     os::{self, Need},
     profile::{Profile, Size},
@@ -51,6 +53,7 @@ struct CheckedHost<'a> {
     check: &'static str,
     name: &'a NodeName,
     node: &'a Node,
+    kubernetes: KubeVersion,
     profile: &'a Profile,
     size: &'a Size,
     /// The virtual IP addresses that the host shares with other nodes, if there are any.
@@ -78,6 +81,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("firewall", system::firewall),
     ("hostname", system::hostname),
     ("kernel", system::kernel),
+    (OF_VERSION, version::needs),
     ("memory", size::memory),
     ("module", programs::modules),
     ("port", ports::ports),
@@ -127,8 +131,19 @@ pub fn host(spec: &Spec, name: &NodeName, facts: &HostFacts) -> Vec<Finding> {
         Packages::Repository | Packages::Bundle => packages::needs(spec, node.role, !node.disks.is_empty()),
     };
     let installed = &installed;
-    let checked_host =
-        |check| CheckedHost { check, name, node, profile, size, virtual_addresses, ingress, storage, installed, facts };
+    let checked_host = |check| CheckedHost {
+        check,
+        name,
+        node,
+        kubernetes: spec.kubernetes,
+        profile,
+        size,
+        virtual_addresses,
+        ingress,
+        storage,
+        installed,
+        facts,
+    };
     let is_applicable = |word: &str| node.role.is_of_kubernetes() || IMAGE_STORAGE_CHECKS.contains(&word);
     CHECKS.iter().filter(|(word, _)| is_applicable(word)).flat_map(|(word, check)| check(&checked_host(word))).collect()
 }
@@ -142,6 +157,7 @@ pub fn cluster(spec: &Spec, hosts: &BTreeMap<&NodeName, &HostFacts>) -> Vec<Find
         together::links(spec, hosts),
         clock::skew(&spec.profile, hosts),
         platform::databases(spec),
+        platform::support(spec),
         settings::harmful(spec),
         unmet::needs(spec),
     ]
@@ -166,6 +182,7 @@ pub fn all(spec: &Spec, observed: &Observed) -> Vec<Finding> {
     }
     findings.extend(cluster(spec, &hosts));
     findings.extend(network::policies(spec, observed));
+    findings.extend(unmaintained_version(spec, observed));
     findings.sort();
     findings
 }

@@ -4,6 +4,7 @@ use super::CheckedHost;
 use crate::{
     Finding,
     profile::{HostRules, SysctlRule},
+    role::minor,
     spec::Role,
 };
 
@@ -25,7 +26,9 @@ pub(super) fn required_programs(host: &HostRules, role: Role) -> impl Iterator<I
 }
 
 pub(super) fn programs(host: &CheckedHost<'_>) -> Vec<Finding> {
-    let missing = host.missing_programs(required_programs(&host.profile.host, host.node.role));
+    let has_runc = minor::of(host.kubernetes).is_some_and(|minor| minor.has_bundled_runc);
+    let required = required_programs(&host.profile.host, host.node.role);
+    let missing = host.missing_programs(required.filter(|program| !has_runc || *program != "runc"));
     let finding = |program: &str| {
         host.error(
             format!("`{program}` is not installed, {} asks for it", host.requirement_source()),

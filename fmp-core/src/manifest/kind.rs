@@ -67,7 +67,7 @@ pub fn place(api_version: &str, kind: &str) -> Option<Place> {
 /// The path of the API's list of all objects of a kind. `word` is the kind's name as [`word`] returns it. `None` if Kubernetes itself
 /// does not have the kind.
 ///
-/// Kubernetes 1.25 to 1.29 have all these kinds in this version.
+/// All supported versions of Kubernetes have these kinds in this version of their API.
 pub fn list_path(word: &str) -> Option<String> {
     let (group, kind, _) = KUBERNETES_KINDS.iter().find(|(_, kind, _)| *kind == word)?;
     let name = kind.to_lowercase();

@@ -8,14 +8,18 @@ use super::{Need, System};
 const SCHEMA: i64 = 1;
 
 /// The content of all data files, by name.
-const FILES: [(&str, &str); 7] = [
+const FILES: [(&str, &str); 11] = [
     ("astra-1.7.5", include_str!("../../data/os/astra-1.7.5.toml")),
     ("astra-1.7.6", include_str!("../../data/os/astra-1.7.6.toml")),
     ("astra-1.8.1", include_str!("../../data/os/astra-1.8.1.toml")),
     ("debian-12", include_str!("../../data/os/debian-12.toml")),
+    ("debian-13", include_str!("../../data/os/debian-13.toml")),
     ("rocky-8.6", include_str!("../../data/os/rocky-8.6.toml")),
+    ("rocky-9", include_str!("../../data/os/rocky-9.toml")),
+    ("rocky-10", include_str!("../../data/os/rocky-10.toml")),
     ("ubuntu-22.04", include_str!("../../data/os/ubuntu-22.04.toml")),
     ("ubuntu-24.04", include_str!("../../data/os/ubuntu-24.04.toml")),
+    ("ubuntu-26.04", include_str!("../../data/os/ubuntu-26.04.toml")),
 ];
 
 /// The error for a data file that can't be read.

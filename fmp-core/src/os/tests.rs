@@ -2,8 +2,19 @@
 
 use super::*;
 
-const EDITIONS: [&str; 7] =
-    ["astra-1.7.5", "astra-1.7.6", "astra-1.8.1", "debian-12", "rocky-8.6", "ubuntu-22.04", "ubuntu-24.04"];
+const EDITIONS: [&str; 11] = [
+    "astra-1.7.5",
+    "astra-1.7.6",
+    "astra-1.8.1",
+    "debian-12",
+    "debian-13",
+    "rocky-8.6",
+    "rocky-9",
+    "rocky-10",
+    "ubuntu-22.04",
+    "ubuntu-24.04",
+    "ubuntu-26.04",
+];
 
 #[test]
 fn every_edition_has_a_package_for_every_need() {
@@ -47,12 +58,13 @@ fn a_host_gets_the_edition_of_its_version() {
     let word = |id: &str, version: &str| find(id, version).map(|(system, fit)| (&*system.word, fit));
     for (id, version, wanted) in [
         ("debian", "12", Some(("debian-12", Fit::Same))),
-        ("debian", "13", Some(("debian-12", Fit::Earlier))),
+        ("debian", "13", Some(("debian-13", Fit::Same))),
+        ("debian", "14", Some(("debian-13", Fit::Earlier))),
         ("debian", "11", None),
         ("debian", "", None),
         ("ubuntu", "22.04", Some(("ubuntu-22.04", Fit::Same))),
         ("ubuntu", "24.04", Some(("ubuntu-24.04", Fit::Same))),
-        ("ubuntu", "26.04", Some(("ubuntu-24.04", Fit::Earlier))),
+        ("ubuntu", "26.04", Some(("ubuntu-26.04", Fit::Same))),
         ("ubuntu", "23.10", None),
         ("astra", "1.7.5.16", Some(("astra-1.7.5", Fit::Same))),
         ("astra", "1.7.6.11", Some(("astra-1.7.6", Fit::Same))),
@@ -62,6 +74,8 @@ fn a_host_gets_the_edition_of_its_version() {
         ("astra", "1.7_x86-64", None),
         ("rocky", "8.6", Some(("rocky-8.6", Fit::Same))),
         ("rocky", "8.10", None),
+        ("rocky", "9.6", Some(("rocky-9", Fit::Same))),
+        ("rocky", "10.0", Some(("rocky-10", Fit::Same))),
         ("arch", "", None),
     ] {
         assert_eq!(word(id, version), wanted, "{id} {version}");

@@ -5,13 +5,17 @@ use std::{collections::BTreeMap, ops::RangeInclusive};
 use toml::{Table, Value};
 
 use super::{Directories, Machines, Profile};
-use crate::{Digest, text};
+use crate::{Digest, KubeVersion, text};
 
 /// The schema of profiles that this release of FMP reads.
 const SCHEMA: i64 = 1;
 
 /// The minor versions of Kubernetes that FMP supports. A profile may allow fewer.
-const SUPPORTED_MINORS: RangeInclusive<u16> = 25..=29;
+const SUPPORTED_MINORS: RangeInclusive<u16> = 25..=KubeVersion::NEWEST.minor;
+
+/// The last minor version that counts for the digest of a profile. Plans and clusters store this digest, so it must not change when
+/// a release of FMP adds a minor version to a profile.
+const LAST_MINOR_IN_DIGEST: u16 = 29;
 
 /// The largest number of steps in a chain of inheritance. A longer chain is considered a circle.
 const MAX_INHERITANCE_STEPS: usize = 8;
@@ -66,6 +70,7 @@ impl Profiles {
         let shipped = [
             ("fmp-23.12", include_str!("data/fmp-23.12.toml")),
             ("fmp-23.12-early", include_str!("data/fmp-23.12-early.toml")),
+            ("general", include_str!("data/general.toml")),
             ("local", include_str!("data/local.toml")),
             ("local-vm", include_str!("data/local-vm.toml")),
         ];
@@ -158,7 +163,9 @@ fn profile_with_digest(mut profile: Profile) -> Result<Profile, ProfileError> {
     if let Some(message) = contradiction(&profile) {
         return Err(content_error(&profile.name, message));
     }
-    let meaning = toml::to_string(&profile).map_err(|error| content_error(&profile.name, error.to_string()))?;
+    let mut counted = profile.clone();
+    counted.kubernetes.retain(|minor| minor.0 <= LAST_MINOR_IN_DIGEST);
+    let meaning = toml::to_string(&counted).map_err(|error| content_error(&profile.name, error.to_string()))?;
     profile.digest = Digest::of(meaning);
     Ok(profile)
 }
@@ -288,6 +295,23 @@ mod tests {
     }
 
     #[test]
+    fn profiles_without_the_platform_allow_every_supported_version() {
+        for name in ["general", "local", "local-vm"] {
+            let profile = Profiles::shipped().load(name).unwrap();
+            assert!(profile.kubernetes.iter().map(|minor| minor.0).eq(SUPPORTED_MINORS), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_later_minor_version_does_not_change_the_digest() {
+        let digest = |minors: &str| {
+            user_profile(&format!("schema = 1\ninherits = 'local'\nkubernetes = [{minors}]")).unwrap().digest
+        };
+        assert_eq!(digest("'1.29'"), digest("'1.29', '1.30'"));
+        assert_ne!(digest("'1.29'"), digest("'1.28', '1.29'"));
+    }
+
+    #[test]
     fn a_users_profile_inherits_values_that_it_does_not_contain() {
         let user_profile =
             user_profile("schema = 1\ninherits = 'fmp-23.12'\n[machines.virtual.work]\ncpus = 8\n").unwrap();
@@ -359,7 +383,7 @@ mod tests {
             ("schema = 1\n[machines", "at line 2"),
             ("schema = 1\ninherits = 'local'\n[settings]\nmax-pot = 1", "max-pot"),
             ("schema = 1\ninherits = 'local'\n[host]\nkernel = 'new'", "`new` is not a kernel's version"),
-            ("schema = 1\ninherits = 'local'\nkubernetes = ['1.30']", "FMP does not support Kubernetes 1.30"),
+            ("schema = 1\ninherits = 'local'\nkubernetes = ['1.99']", "FMP does not support Kubernetes 1.99"),
             ("schema = 1\ninherits = 'local'\nkubernetes = []", "no version of Kubernetes"),
             ("schema = 1\ninherits = 'local'\n[settings.directories]\netcd = '/'", "separate folders"),
             ("schema = 1\ninherits = 'local'\n[settings.directories]\netcd = ''", "separate folders"),

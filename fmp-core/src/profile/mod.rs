@@ -31,8 +31,7 @@ pub struct Profile {
     pub name: String,
     /// The title of the profile.
     pub title: String,
-    /// The requirements of the platform that this profile relaxes, in words. If the list is empty, the platform may run
-    /// on such machines.
+    /// The requirements of the platform that this profile relaxes, in words. `fmp check` prints them.
     #[serde(default)]
     pub relaxes: Vec<String>,
     /// The minor versions of Kubernetes that the profile allows, in ascending order.

@@ -61,7 +61,7 @@ pub(super) struct Cluster {
     workloads: Vec<Added>,
     /// The images of these pods, on every node where the pods may run.
     images: Vec<Added>,
-    flanneld_binding: Option<Added>,
+    rights_of_flanneld: Vec<Added>,
     apiservers: Vec<Added>,
     node_objects: Vec<Added>,
     flannelds: Vec<Added>,
@@ -74,11 +74,11 @@ impl Cluster {
     /// Adds all objects of the API to the graph.
     pub(super) fn add(builder: &mut Builder, common: &Common<'_>, components: Vec<Component>) -> Self {
         let mut cluster = Self::default();
-        for object in objects::of_cluster(common.spec, common.minor.administrator) {
-            let is_binding = object.key == objects::FLANNELD_BINDING;
+        for object in objects::of_cluster(common.spec, common.minor) {
+            let is_for_flanneld = objects::RIGHTS_OF_FLANNELD.contains(&&*object.key);
             let added = cluster.add_object(builder, object);
-            if is_binding {
-                cluster.flanneld_binding = Some(added);
+            if is_for_flanneld {
+                cluster.rights_of_flanneld.push(added);
             }
         }
         // Each of these objects is applied after the one before it.
@@ -141,8 +141,8 @@ impl Cluster {
             let stored = self.stored.get(reference).copied();
             stored.into_iter().chain(self.registry).for_each(|earlier| builder.needs(*image, earlier));
         }
-        if let Some(binding) = self.flanneld_binding {
-            self.flannelds.iter().for_each(|flanneld| builder.needs(*flanneld, binding));
+        for right in &self.rights_of_flanneld {
+            self.flannelds.iter().for_each(|flanneld| builder.needs(*flanneld, *right));
         }
     }
 }

@@ -72,9 +72,9 @@ impl<'a> Common<'a> {
     /// If FMP does not support the version of Kubernetes, or if the bundle lacks a program, an image or a package.
     pub(super) fn new(spec: &'a Spec, lock: &'a Lock) -> Result<Self, LowerError> {
         let minor = minor::of(spec.kubernetes).ok_or(LowerError::Minor { wanted: spec.kubernetes })?;
-        minor::check(spec.kubernetes, lock)?;
+        minor::check(minor, spec.kubernetes, lock)?;
         let user_objects = components::user_objects(spec);
-        let (programs, images) = (Programs::read(spec, lock)?, Images::read(spec, lock, &user_objects)?);
+        let (programs, images) = (Programs::read(spec, minor, lock)?, Images::read(spec, lock, &user_objects)?);
         let storage = ImageRegistry::read(spec, lock)?;
         let packages = PackageSources::read(spec, lock)?;
         let (profile, settings) = (&spec.profile, &spec.profile.settings);

@@ -100,7 +100,7 @@ impl LowerError {
             Self::Archive { .. } => {
                 "name the archive as `platform` at the top of bundle.toml too, then `fmp bundle build`"
             }
-            Self::Minor { .. } => "write a version from 1.25 to 1.29 into cluster.toml",
+            Self::Minor { .. } => "write a version that docs/VERSIONS.md lists into cluster.toml",
             Self::Image { .. } => {
                 "write its whole name into bundle.toml, `registry.example.org/folder/name:tag`, then `fmp bundle build \
                  --update`"

@@ -5,6 +5,7 @@
 
 use super::{
     common::{CIPHERS, Common},
+    minor,
     paths::{self, key, unit::ETCD as UNIT},
     pki::{self, Pair, Subject},
     recipe::Recipe,
@@ -94,6 +95,11 @@ fn service<'c>(common: &'c Common<'_>, server: &Pair, peer: &Pair, inputs: Vec<I
 fn command(common: &Common<'_>, server: &Pair, peer: &Pair) -> Vec<String> {
     let trust = common.trusted(Authority::Etcd);
     let settings = common.settings;
+    let (corruption_check, experimental) = if minor::has_stable_etcd_flags(common.lock) {
+        ("--feature-gates=InitialCorruptCheck=true", "")
+    } else {
+        ("--experimental-initial-corrupt-check=true", "experimental-")
+    };
     vec![
         common.programs.path("etcd").to_owned(),
         "--name=${NODE_NAME}".to_owned(),
@@ -119,9 +125,9 @@ fn command(common: &Common<'_>, server: &Pair, peer: &Pair) -> Vec<String> {
         // This number is the same as with kubeadm. A member that was down for a while then catches up from the log
         // instead of a snapshot.
         "--snapshot-count=10000".to_owned(),
-        "--experimental-initial-corrupt-check=true".to_owned(),
+        corruption_check.to_owned(),
         // This interval is the same as with kubeadm. By these messages the watch cache of the API server learns that it
         // is up to date.
-        "--experimental-watch-progress-notify-interval=5s".to_owned(),
+        format!("--{experimental}watch-progress-notify-interval=5s"),
     ]
 }

@@ -17,7 +17,7 @@ mod images;
 mod keys;
 mod kubeconfig;
 mod machine;
-mod minor;
+pub(crate) mod minor;
 mod node;
 mod objects;
 pub(crate) mod packages;
@@ -222,8 +222,7 @@ fn build(
 /// Refuses manifests of the user or the platform that contain an object which FMP creates itself.
 fn check_user_objects(common: &Common<'_>, components: &[Component]) -> Result<(), LowerError> {
     let parts = components.iter().flat_map(|component| component.prerequisites.iter().chain(&component.workloads));
-    let cluster_objects =
-        objects::of_cluster(common.spec, common.minor.administrator).into_iter().chain(objects::health());
+    let cluster_objects = objects::of_cluster(common.spec, common.minor).into_iter().chain(objects::health());
     let keys_of_fmp: BTreeSet<String> =
         cluster_objects.map(|object| object.key).chain(parts.map(|object| object.key.clone())).collect();
     let is_object_of_fmp = |key: &String| keys_of_fmp.contains(key) || key.starts_with(paths::INVENTORY);

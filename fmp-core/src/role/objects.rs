@@ -2,7 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::{minor::Administrator, paths, recipe::ThisNode};
+use super::{
+    minor::{Administrator, Minor},
+    paths,
+    recipe::ThisNode,
+};
 use crate::{
     manifest,
     node::Role,
@@ -20,8 +24,12 @@ pub(super) const CLUSTER_ADMINS: &str = "kubeadm:cluster-admins";
 /// The user name of flanneld in the API, and the name of its role and binding.
 pub(super) const FLANNELD: &str = "fmp:flanneld";
 
-/// The key of the binding that gives flanneld its role. flanneld can't start without this binding.
-pub(super) const FLANNELD_BINDING: &str = paths::FLANNELD_RIGHTS[1];
+/// The name of the role that lets kubelets, and so flanneld, read all Nodes, and of the role's binding.
+const NODE_READERS: &str = "fmp:node-readers";
+
+/// The keys of the roles and bindings that flanneld may have. If the cluster needs one of them, flanneld can't start without it.
+pub(super) const RIGHTS_OF_FLANNELD: [&str; 3] =
+    [paths::FLANNELD_RIGHTS[1], "ClusterRole//fmp:node-readers", "ClusterRoleBinding//fmp:node-readers"];
 
 /// The name of the role that allows health checks without a certificate, and of the role's binding.
 pub(super) const HEALTH_ROLE: &str = "fmp:health";
@@ -37,18 +45,23 @@ pub(super) const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 pub(super) const WORKER: &str = "node-role.kubernetes.io/worker";
 
 /// The objects that every cluster needs, without the objects that [`health`] returns.
-pub(super) fn of_cluster(spec: &Spec, administrator: Administrator) -> Vec<Object> {
+pub(super) fn of_cluster(spec: &Spec, minor: &Minor) -> Vec<Object> {
     let mut objects = vec![
         config_map(paths::IDENTITY, "name", &spec.name),
         binding("fmp:apiserver-to-kubelets", "system:kubelet-api-admin", "User", KUBELET_CLIENT),
     ];
-    match administrator {
+    match minor.administrator {
         Administrator::Master => {}
         Administrator::Bound => objects.push(binding(CLUSTER_ADMINS, "cluster-admin", "Group", CLUSTER_ADMINS)),
     }
     match (spec.network.mode, spec.settings) {
-        // flanneld uses the kubelet's identity, whose rights Kubernetes itself defines.
-        (NetworkMode::External, _) | (_, SettingsVersion::V2 | SettingsVersion::V3) => {}
+        (NetworkMode::External, _) => {}
+        // flanneld uses the kubelet's identity.
+        (NetworkMode::Routed | NetworkMode::Flannel, SettingsVersion::V2 | SettingsVersion::V3) => {
+            if minor.binds_node_readers {
+                objects.extend([node_readers_role(), binding(NODE_READERS, NODE_READERS, "Group", "system:nodes")]);
+            }
+        }
         (NetworkMode::Routed | NetworkMode::Flannel, SettingsVersion::V1) => {
             objects.extend([flanneld_role(), binding(FLANNELD, FLANNELD, "User", FLANNELD)]);
         }
@@ -156,6 +169,19 @@ fn flanneld_role() -> Object {
 "#
     );
     Object::new("ClusterRole", "", FLANNELD, manifest)
+}
+
+fn node_readers_role() -> Object {
+    let manifest = format!(
+        r#"{{
+  "apiVersion": "rbac.authorization.k8s.io/v1",
+  "kind": "ClusterRole",
+  "metadata": {{ "name": "{NODE_READERS}", "labels": {{ "app.kubernetes.io/managed-by": "fmp" }} }},
+  "rules": [{{ "apiGroups": [""], "resources": ["nodes"], "verbs": ["get", "list", "watch"] }}]
+}}
+"#
+    );
+    Object::new("ClusterRole", "", NODE_READERS, manifest)
 }
 
 /// The label of nodes that have a container runtime besides runc.

@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use super::{
     error::LowerError,
+    minor::Minor,
     paths::{self, key},
     recipe::Recipe,
 };
@@ -22,8 +23,8 @@ pub(super) const MAIN: [&str; 7] =
 /// The programs that every Kubernetes node needs.
 pub(super) const NODE: [&str; 5] = ["containerd", "containerd-shim-runc-v2", "ctr", "kube-proxy", "kubelet"];
 
-/// The programs for every Kubernetes node that the bundle may lack. runc can also come from the operating system, only
-/// people use crictl, and the work of `fmp-host` can also be done by scripts and kubectl.
+/// The programs for every Kubernetes node that the bundle may lack. Up to Kubernetes 1.29 runc can come from the
+/// operating system, only people use crictl, and the work of `fmp-host` can also be done by scripts and kubectl.
 pub(super) const OPTIONAL: [&str; 3] = ["crictl", host_program::NAME, "runc"];
 
 /// The plug-ins of the pod network. The container runtime expects all of them in one directory.
@@ -62,13 +63,13 @@ impl Programs {
     ///
     /// # Errors
     /// If a program is missing, or is from another version of Kubernetes than `cluster.toml` names.
-    pub(super) fn read(spec: &Spec, lock: &Lock) -> Result<Self, LowerError> {
+    pub(super) fn read(spec: &Spec, minor: &Minor, lock: &Lock) -> Result<Self, LowerError> {
         let mut artifacts = BTreeMap::new();
         for name in MAIN.into_iter().chain(NODE) {
             artifacts.insert(name, artifact_in_store(name, binary(lock, name, spec.kubernetes)?));
         }
         for name in OPTIONAL {
-            if lock.entry(name).is_some() {
+            if lock.entry(name).is_some() || (name == "runc" && minor.has_bundled_runc) {
                 artifacts.insert(name, artifact_in_store(name, binary(lock, name, spec.kubernetes)?));
             }
         }

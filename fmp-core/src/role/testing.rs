@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use super::{Lowered, lower};
 use crate::{
-    Digest, NodeName,
+    Digest, KubeVersion, NodeName,
     bundle::{Entry, Kind, Lock, SourceKind},
     graph::Desired,
     observed::{Fact, Observed},
@@ -36,6 +36,7 @@ pub(super) fn bundle(kubernetes: &str) -> Lock {
     let binaries = super::programs::MAIN.into_iter().chain(super::programs::NODE).chain(super::programs::CNI);
     let mut lock: Lock = binaries
         .chain([super::programs::FLANNELD, "crictl"])
+        .chain((minor_of(kubernetes) >= 30).then_some("runc"))
         .map(|name| entry(name, version_of(name, kubernetes), Kind::Binary))
         .collect();
     for (name, version, reference) in [
@@ -55,10 +56,18 @@ pub(super) fn bundle(kubernetes: &str) -> Lock {
 /// The version of a program in the bundle. Programs that don't belong to Kubernetes have their own versions.
 fn version_of<'a>(name: &str, kubernetes: &'a str) -> &'a str {
     match name {
+        "etcd" | "etcdctl" | "etcdutl" if minor_of(kubernetes) >= 34 => "3.6.17",
+        "etcd" | "etcdctl" | "etcdutl" if minor_of(kubernetes) >= 30 => "3.5.36",
         "etcd" | "etcdctl" | "etcdutl" => "3.5.21",
+        "containerd" | "containerd-shim-runc-v2" | "ctr" if minor_of(kubernetes) >= 35 => "2.3.7",
+        "containerd" | "containerd-shim-runc-v2" | "ctr" if minor_of(kubernetes) >= 30 => "1.7.32",
         "containerd" | "containerd-shim-runc-v2" | "ctr" => "1.7.27",
         _ => kubernetes,
     }
+}
+
+fn minor_of(kubernetes: &str) -> u16 {
+    kubernetes.parse::<KubeVersion>().unwrap().minor
 }
 
 /// The bundle `lock` with another version of the program `name`.

@@ -258,10 +258,14 @@ impl RawApiserver {
         let flags = Flags { all: &self.apiserver.flags, version };
         for name in &self.names {
             let first = apiserver_flags::first_minor(name.get_ref());
+            let removed = apiserver_flags::removed_in(name.get_ref());
             if let Some(first) = first.filter(|first| version.is_some_and(|version| version.minor < *first)) {
                 let message = format!("API servers know `{}` since Kubernetes 1.{first}", name.get_ref());
                 let problem = Problem::new(Code::BadName, message, name.span(), "too new");
                 sink.note(problem.help("remove it until the upgrade"));
+            } else if let Some(removed) = removed.filter(|removed| version.is_some_and(|it| it.minor >= *removed)) {
+                let message = format!("Kubernetes 1.{removed} has removed `{}` from API servers", name.get_ref());
+                sink.note(Problem::new(Code::BadName, message, name.span(), "no longer exists").help("remove it"));
             } else if let Some(advice) = flags.advice(name.get_ref()) {
                 let message = format!("API servers don't start with this value of `{}`", name.get_ref());
                 let problem = Problem::new(Code::BadText, message, name.span(), "");

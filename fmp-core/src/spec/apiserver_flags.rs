@@ -1,7 +1,7 @@
 //! The flags and admission plug-ins of API servers, and which of them FMP decides.
 //!
-//! The names are those that `kube-apiserver --help` of Kubernetes 1.29.15 prints, compared with the sources of the minor
-//! versions 1.25 to 1.28.
+//! The names are those that `kube-apiserver --help` of Kubernetes 1.29.15 prints, and that of 1.37.3. The sources of the
+//! other minor versions say when a name came or went.
 
 use toml::Spanned;
 
@@ -29,7 +29,8 @@ const FLAGS: &[(Kind, &str)] = &[
          authentication-token-webhook-cache-ttl etcd-compaction-interval etcd-count-metric-poll-period \
          etcd-db-metric-poll-interval etcd-healthcheck-timeout etcd-readycheck-timeout event-ttl kubelet-timeout \
          livez-grace-period log-flush-frequency request-timeout service-account-max-token-expiration \
-         shutdown-watch-termination-grace-period",
+         shutdown-watch-termination-grace-period storage-initialization-timeout coordinated-leadership-lease-duration \
+         coordinated-leadership-renew-deadline coordinated-leadership-retry-period",
     ),
     (
         Kind::Number,
@@ -46,7 +47,8 @@ const FLAGS: &[(Kind, &str)] = &[
         "aggregator-reject-forwarding-redirect audit-log-batch-throttle-enable audit-log-compress \
          audit-log-truncate-enabled audit-webhook-batch-throttle-enable audit-webhook-truncate-enabled \
          contention-profiling enable-aggregator-routing enable-garbage-collector enable-priority-and-fairness \
-         log-json-split-stream service-account-extend-token-expiration service-account-lookup watch-cache",
+         log-json-split-stream service-account-extend-token-expiration service-account-lookup watch-cache \
+         log-text-split-stream",
     ),
     (
         Kind::Text,
@@ -57,7 +59,8 @@ const FLAGS: &[(Kind, &str)] = &[
          debug-socket-path disabled-metrics egress-selector-config-file external-hostname feature-gates \
          log-json-info-buffer-size logging-format peer-advertise-ip peer-advertise-port peer-ca-file runtime-config \
          service-account-jwks-uri service-node-port-range show-hidden-metrics-for-version storage-media-type \
-         strict-transport-security-directives tracing-config-file vmodule watch-cache-sizes",
+         strict-transport-security-directives tracing-config-file vmodule watch-cache-sizes \
+         log-text-info-buffer-size",
     ),
 ];
 
@@ -93,6 +96,11 @@ const OWNED: &[(&str, &str)] = &[
         "remove it: rights come from RBAC, and those of kubelets from the node authorizer",
     ),
     (
+        "emulated-version emulation-forward-compatible min-compatibility-version \
+         runtime-config-emulation-forward-compatible",
+        "remove it: FMP plans upgrades by the version in `kubernetes` under [cluster]",
+    ),
+    (
         "allow-privileged anonymous-auth cert-dir client-ca-file enable-bootstrap-token-auth encryption-provider-config \
          encryption-provider-config-automatic-reload endpoint-reconciler-type etcd-cafile etcd-certfile etcd-keyfile \
          etcd-prefix etcd-servers etcd-servers-overrides goaway-chance audit-log-path kubelet-certificate-authority \
@@ -100,7 +108,8 @@ const OWNED: &[(&str, &str)] = &[
          proxy-client-key-file requestheader-allowed-names requestheader-client-ca-file \
          requestheader-extra-headers-prefix requestheader-group-headers requestheader-username-headers \
          service-account-key-file service-account-signing-key-file shutdown-delay-duration shutdown-send-retry-after \
-         storage-backend tls-cert-file tls-cipher-suites tls-min-version tls-private-key-file tls-sni-cert-key",
+         storage-backend tls-cert-file tls-cipher-suites tls-min-version tls-private-key-file tls-sni-cert-key \
+         disable-http2-serving requestheader-uid-headers service-account-signing-endpoint tls-curve-preferences",
         "remove it: the rest of the cluster relies on FMP's value",
     ),
 ];
@@ -120,19 +129,26 @@ pub(super) const PLUGINS: &[&str] = &[
     "EventRateLimit",
     "ExtendedResourceToleration",
     "ImagePolicyWebhook",
+    "JobValidation",
     "LimitPodHardAntiAffinityTopology",
     "LimitRanger",
+    "MutatingAdmissionPolicy",
     "MutatingAdmissionWebhook",
     "NamespaceAutoProvision",
     "NamespaceExists",
     "NamespaceLifecycle",
+    "NodeDeclaredFeatureValidator",
     "NodeRestriction",
     "OwnerReferencesPermissionEnforcement",
     "PersistentVolumeClaimResize",
     "PersistentVolumeLabel",
+    "PodGroupProtection",
+    "PodGroupWorkloadExists",
     "PodNodeSelector",
+    "PodResizeValidator",
     "PodSecurity",
     "PodTolerationRestriction",
+    "PodTopologyLabels",
     "Priority",
     "ResourceQuota",
     "RuntimeClass",
@@ -170,7 +186,33 @@ const NEW: &[(&str, u16)] = &[
     ("peer-advertise-port", 28),
     ("peer-ca-file", 28),
     ("allow-metric-labels-manifest", 29),
+    ("log-text-info-buffer-size", 30),
+    ("log-text-split-stream", 30),
+    ("storage-initialization-timeout", 31),
+    ("MutatingAdmissionPolicy", 32),
+    ("PodTopologyLabels", 33),
+    ("coordinated-leadership-lease-duration", 34),
+    ("coordinated-leadership-renew-deadline", 34),
+    ("coordinated-leadership-retry-period", 34),
+    ("NodeDeclaredFeatureValidator", 35),
+    ("JobValidation", 36),
+    ("PodGroupProtection", 36),
+    ("PodGroupWorkloadExists", 36),
+    ("PodResizeValidator", 36),
 ];
+
+/// Flags and plug-ins that are gone, each with the first minor version that does not have it.
+const REMOVED: &[(&str, u16)] = &[
+    ("PersistentVolumeLabel", 31),
+    ("cloud-provider-gce-l7lb-src-cidrs", 31),
+    ("JobValidation", 37),
+    ("PodGroupWorkloadExists", 37),
+];
+
+/// The minor version of Kubernetes that has removed this flag or plug-in. `None` if the newest one still has it.
+pub(super) fn removed_in(name: &str) -> Option<u16> {
+    REMOVED.iter().find(|(old, _)| *old == name).map(|(_, minor)| *minor)
+}
 
 /// The first minor version of Kubernetes whose API servers know this flag or plug-in. `None` if all that FMP supports do.
 pub(super) fn first_minor(name: &str) -> Option<u16> {

@@ -7,7 +7,7 @@
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
-use super::values::seconds;
+use super::{gates, values::seconds};
 use crate::KubeVersion;
 
 /// The ports of Services of the type `NodePort`, if no flag names others.
@@ -15,6 +15,9 @@ const NODE_PORTS: RangeInclusive<u16> = 30_000..=32_767;
 
 /// The beginnings of the names of all users and groups that Kubernetes and FMP give rights to.
 const OWN_NAMES: [&str; 2] = ["system:", "kubeadm:"];
+
+/// The gate with which API servers pass on requests that only another version can answer.
+const PEER_PROXY: &str = "UnknownVersionInteroperabilityProxy";
 
 const AUDIT_MODES: &[&str] = &["batch", "blocking", "blocking-strict"];
 
@@ -34,9 +37,30 @@ impl Flags<'_> {
         self.text(name).and_then(|text| text.parse().ok()).unwrap_or(default)
     }
 
+    /// The feature gates that are written, with their values.
+    fn gates(&self) -> impl Iterator<Item = (&str, bool)> {
+        let pairs = self.text("feature-gates").unwrap_or_default().split(',').filter_map(|pair| pair.split_once('='));
+        pairs.map(|(name, on)| (name.trim(), is_true(on.trim())))
+    }
+
     fn is_gate_on(&self, gate: &str) -> bool {
-        let gates = self.text("feature-gates").unwrap_or_default().split(',');
-        gates.filter_map(|pair| pair.split_once('=')).any(|(name, on)| name.trim() == gate && is_true(on.trim()))
+        gates::is_on(gate, self.gates().filter(|(name, _)| *name == gate).last().map(|(_, on)| on), self.version)
+    }
+
+    /// Whether API servers can pass requests to each other only with the gate `StorageVersionAPI`.
+    fn needs_storage_versions(&self) -> bool {
+        self.version.is_none_or(|version| version.minor < 33)
+    }
+
+    fn gates_advice(&self, value: &str) -> Option<String> {
+        let is_gate = |pair: &str| pair.is_empty() || pair.split_once('=').is_some_and(|(_, on)| is_bool(on.trim()));
+        if !value.split(',').all(is_gate) {
+            return Some("`NAME=true` or `NAME=false`, with commas between several".to_owned());
+        }
+        if self.needs_storage_versions() && self.is_gate_on(PEER_PROXY) && !self.is_gate_on("StorageVersionAPI") {
+            return Some("`StorageVersionAPI=true`, too".to_owned());
+        }
+        self.gates().find_map(|(gate, on)| gates::advice(gate, on, self.version?))
     }
 
     /// Says what to write instead of the value of the flag `name`. Returns `None` if API servers start with this value.
@@ -112,8 +136,8 @@ impl Flags<'_> {
         };
         match name {
             "logging-format" => one_of(value, &["text", "json"]),
-            "log-json-split-stream" if value == "true" => alpha(),
-            "log-json-info-buffer-size" if value != "0" => alpha(),
+            "log-json-split-stream" | "log-text-split-stream" if value == "true" => alpha(),
+            "log-json-info-buffer-size" | "log-text-info-buffer-size" if value != "0" => alpha(),
             "vmodule" if self.text("logging-format") == Some("json") => {
                 Some("nothing here with `logging-format = \"json\"`".to_owned())
             }
@@ -124,20 +148,10 @@ impl Flags<'_> {
     fn text_advice(&self, name: &str, value: &str) -> Option<String> {
         let (advice, is_good) = match name {
             "peer-advertise-ip" | "peer-advertise-port" | "peer-ca-file" => {
-                let gates = ["UnknownVersionInteroperabilityProxy", "StorageVersionAPI"];
-                let advice = "it only beside `feature-gates = \"UnknownVersionInteroperabilityProxy=true,StorageVersionAPI=true\"`";
-                (advice, gates.iter().all(|gate| self.is_gate_on(gate)))
+                let advice = format!("it only beside `feature-gates = \"{PEER_PROXY}=true\"`");
+                return (!self.is_gate_on(PEER_PROXY)).then_some(advice);
             }
-            "feature-gates" => {
-                let is_gate =
-                    |pair: &str| pair.is_empty() || pair.split_once('=').is_some_and(|(_, on)| is_bool(on.trim()));
-                let is_complete =
-                    !self.is_gate_on("UnknownVersionInteroperabilityProxy") || self.is_gate_on("StorageVersionAPI");
-                if !is_complete {
-                    return Some("`StorageVersionAPI=true`, too".to_owned());
-                }
-                ("`NAME=true` or `NAME=false`, with commas between several", value.split(',').all(is_gate))
-            }
+            "feature-gates" => return self.gates_advice(value),
             "runtime-config" => ("more than `api/all=false`, which switches every API off", value != "api/all=false"),
             "service-account-jwks-uri" => ("a URL that begins with `https://`", value.starts_with("https://")),
             "storage-media-type" => {
@@ -264,7 +278,7 @@ mod tests {
             ("audit-log-mode", "blocking-strict"),
             ("audit-webhook-mode", "no webhook, no check"),
             ("cors-allowed-origins", "//example\\.org(:|$),^https://a\\.example$"),
-            ("feature-gates", "NodeSwap=true, CPUManager=False,"),
+            ("feature-gates", "NodeSwap=true, MemoryManager=False,"),
             ("kubernetes-service-node-port", "30443"),
             ("max-requests-inflight", "0"),
             ("runtime-config", "api/all=false,api/v1=true"),

@@ -13,6 +13,7 @@ use super::{
 use crate::{
     KubeVersion,
     profile::{KubeMinor, Machines, Profile, ProfileError, Profiles},
+    role::minor,
 };
 
 /// Which settings programs on the hosts get where `cluster.toml` and the profile say nothing.
@@ -95,7 +96,7 @@ const CLUSTER: Table = Table {
     path: "cluster",
     required: true,
     about: "The cluster's name, its version of Kubernetes and the requirements on its machines.",
-    example: "[cluster]\nname = \"fmp\"\nkubernetes = \"1.29.15\"\nprofile = \"fmp-23.12\"\nmachines = \"virtual\"\n",
+    example: "[cluster]\nname = \"fmp\"\nkubernetes = \"1.37.3\"\nprofile = \"general\"\nmachines = \"virtual\"\n",
     keys: &[
         Key {
             name: "name",
@@ -112,7 +113,7 @@ const CLUSTER: Table = Table {
             takes: VERSION,
             presence: Presence::Required,
             only_for: &[],
-            example: "\"1.29.15\"",
+            example: "\"1.37.3\"",
             change: Change::Rolling(
                 "Kubernetes restarts; a node's pods move elsewhere before its kubelet gets another minor version",
             ),
@@ -124,10 +125,10 @@ const CLUSTER: Table = Table {
             takes: TEXT,
             presence: Presence::Optional("`fmp-23.12` for machines reached by SSH, otherwise `local`"),
             only_for: &[],
-            example: "\"fmp-23.12\"",
+            example: "\"general\"",
             change: Change::Depends(&[("each value that differs", Change::Rolling("see [Profiles](#profiles)"))]),
             about: "The requirements that `fmp check` compares hosts with, and settings of the kubelet and \
-                    containerd: `fmp-23.12`, `fmp-23.12-early`, `local`, or the path of a profile of your own (it \
+                    containerd: `general`, `fmp-23.12`, `fmp-23.12-early`, `local`, or the path of a profile of your own (it \
                     contains `/` or ends with `.toml`).",
         },
         Key {
@@ -216,5 +217,7 @@ pub(super) fn check_version(sink: &Sink, profile: &Profile, version: &Spanned<Ku
     let allowed = profile.kubernetes.iter().map(KubeMinor::to_string).collect::<Vec<_>>().join(", ");
     let message = format!("profile {} does not allow Kubernetes {}", profile.name, version.get_ref());
     let problem = Problem::new(Code::UnsupportedKubernetes, message, version.span(), "not allowed");
-    sink.note(problem.help(format!("allowed: {allowed}")));
+    let is_for_platform = profile.name.starts_with("fmp-") && minor::of(*version.get_ref()).is_some();
+    let other = if is_for_platform { "; a cluster without the platform can have `profile = \"general\"`" } else { "" };
+    sink.note(problem.help(format!("allowed: {allowed}{other}")));
 }

@@ -1,8 +1,6 @@
 //! `[kubelet]` and `[groups.NAME.kubelet]`: the fields of the kubelets' configuration that the user decides.
 //!
-//! The keys are the names that Kubernetes has for the fields, so that its documentation applies. Names and types come
-//! from [`config/v1beta1/types.go`](https://github.com/kubernetes/kubelet/blob/v0.29.15/config/v1beta1/types.go) of the
-//! minor versions 1.25 to 1.29.
+//! The keys are the names that Kubernetes has for the fields, so that its documentation applies.
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
@@ -10,7 +8,9 @@ use toml::{Spanned, de::DeValue};
 
 use super::{
     decode::{Read, Section, Value, wrong_type},
+    gates,
     key::{Change, Key, Presence, Table, Type},
+    kubelet_fields::{FIELDS, FIELDS_OF_FEATURES, Kind, LARGEST, LIMITS, NEW_FIELDS, OWNED, WORDS},
     kubelet_values,
     problem::{Code, Problem, Sink},
     suggest::{self, closest},
@@ -20,22 +20,6 @@ use crate::{KubeVersion, tree::Tree};
 
 /// Fields by their names. Each value has the place of its name in the file.
 pub(super) type Fields = BTreeMap<String, Spanned<Tree>>;
-
-/// The type of a field's value.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
-    Switch,
-    Number,
-    Text,
-    /// A time, such as `90s`.
-    Duration,
-    List,
-    Table,
-    /// Amounts of resources, such as `{ cpu = "500m" }`.
-    Reserved,
-    /// Thresholds of eviction signals, such as `{ "memory.available" = "5%" }`.
-    Thresholds,
-}
 
 /// The resources that a kubelet can reserve (`parseResourceList` in its
 /// [source](https://github.com/kubernetes/kubernetes/blob/v1.29.15/cmd/kubelet/app/server.go)).
@@ -50,206 +34,6 @@ const SIGNALS: &[&str] = &[
     "imagefs.available",
     "imagefs.inodesFree",
     "pid.available",
-];
-
-/// The fields that the user can decide.
-const FIELDS: &[(Kind, &[&str])] = &[
-    (
-        Kind::Switch,
-        &[
-            "cpuCFSQuota",
-            "enableContentionProfiling",
-            "enableControllerAttachDetach",
-            "enableDebugFlagsHandler",
-            "enableDebuggingHandlers",
-            "enableProfilingHandler",
-            "enableSystemLogHandler",
-            "enableSystemLogQuery",
-            "kernelMemcgNotification",
-            "makeIPTablesUtilChains",
-            "protectKernelDefaults",
-            "seccompDefault",
-            "serializeImagePulls",
-        ],
-    ),
-    (
-        Kind::Number,
-        &[
-            "containerLogMaxFiles",
-            "eventBurst",
-            "eventRecordQPS",
-            "evictionMaxPodGracePeriod",
-            "imageGCHighThresholdPercent",
-            "imageGCLowThresholdPercent",
-            "iptablesDropBit",
-            "iptablesMasqueradeBit",
-            "kubeAPIBurst",
-            "kubeAPIQPS",
-            "maxOpenFiles",
-            "maxParallelImagePulls",
-            "maxPods",
-            "nodeLeaseDurationSeconds",
-            "nodeStatusMaxImages",
-            "oomScoreAdj",
-            "podPidsLimit",
-            "podsPerCore",
-            "registryBurst",
-            "registryPullQPS",
-        ],
-    ),
-    (
-        Kind::Text,
-        &[
-            "configMapAndSecretChangeDetectionStrategy",
-            "containerLogMaxSize",
-            "contentType",
-            "hairpinMode",
-            "providerID",
-            "showHiddenMetricsForVersion",
-            "topologyManagerPolicy",
-            "topologyManagerScope",
-            "volumePluginDir",
-        ],
-    ),
-    (
-        Kind::Duration,
-        &[
-            "cpuCFSQuotaPeriod",
-            "evictionPressureTransitionPeriod",
-            "fileCheckFrequency",
-            "httpCheckFrequency",
-            "imageMaximumGCAge",
-            "imageMinimumGCAge",
-            "nodeStatusReportFrequency",
-            "nodeStatusUpdateFrequency",
-            "runtimeRequestTimeout",
-            "streamingConnectionIdleTimeout",
-            "syncFrequency",
-            "volumeStatsAggPeriod",
-        ],
-    ),
-    (Kind::List, &["allowedUnsafeSysctls"]),
-    (
-        Kind::Table,
-        &[
-            "evictionSoftGracePeriod",
-            "featureGates",
-            "logging",
-            "memorySwap",
-            "qosReserved",
-            "topologyManagerPolicyOptions",
-            "tracing",
-        ],
-    ),
-    (Kind::Reserved, &["kubeReserved", "systemReserved"]),
-    (Kind::Thresholds, &["evictionHard", "evictionMinimumReclaim", "evictionSoft"]),
-];
-
-/// The fields that older versions of Kubernetes don't have, each with the first minor version that has it.
-const NEW_FIELDS: &[(&str, u16)] = &[
-    ("topologyManagerPolicyOptions", 26),
-    ("enableSystemLogQuery", 27),
-    ("maxParallelImagePulls", 27),
-    ("imageMaximumGCAge", 29),
-];
-
-/// The limits of numbers that [`TABLE`] does not describe. Numbers that are in neither list are 0 or more. A kubelet does
-/// not start with another number (`ValidateKubeletConfiguration` in its
-/// [source](https://github.com/kubernetes/kubernetes/blob/v1.29.15/pkg/kubelet/apis/config/validation/validation.go)).
-const LIMITS: &[(&str, RangeInclusive<i64>)] = &[
-    ("containerLogMaxFiles", 2..=LARGEST),
-    ("evictionMaxPodGracePeriod", -1..=LARGEST),
-    ("iptablesDropBit", 0..=31),
-    ("iptablesMasqueradeBit", 0..=31),
-    ("maxParallelImagePulls", 1..=LARGEST),
-    ("nodeLeaseDurationSeconds", 1..=LARGEST),
-    ("nodeStatusMaxImages", -1..=LARGEST),
-    ("oomScoreAdj", -1000..=1000),
-    ("podPidsLimit", -1..=LARGEST),
-];
-
-/// The largest number that fits all fields.
-const LARGEST: i64 = 2_147_483_647;
-
-/// The words that some texts can be. A kubelet does not start with another one.
-const WORDS: &[(&str, &[&str])] = &[
-    ("configMapAndSecretChangeDetectionStrategy", &["Get", "Cache", "Watch"]),
-    ("hairpinMode", &["promiscuous-bridge", "hairpin-veth", "none"]),
-    ("topologyManagerPolicy", &["none", "best-effort", "restricted", "single-numa-node"]),
-    ("topologyManagerScope", &["container", "pod"]),
-];
-
-/// Fields with which a kubelet starts only if a feature gate is on that is off by default.
-const FIELDS_OF_FEATURES: &[(&str, &str)] = &[
-    ("cpuCFSQuotaPeriod", "CustomCPUCFSQuotaPeriod"),
-    ("enableSystemLogQuery", "NodeLogQuery"),
-    ("imageMaximumGCAge", "ImageMaximumGCAge"),
-    ("memorySwap", "NodeSwap"),
-];
-
-/// The fields that FMP decides, each group with what the user can do.
-const OWNED: &[(&[&str], &str)] = &[
-    (&["registerWithTaints"], "remove it, and write `taints` under the node's group"),
-    (&["clusterDomain"], "remove it, and write `domain` under [network]"),
-    (&["podCIDR"], "remove it: each node gets a part of `network.pods`"),
-    (
-        &[
-            "cgroupDriver",
-            "failSwapOn",
-            "localStorageCapacityIsolation",
-            "shutdownGracePeriod",
-            "shutdownGracePeriodCriticalPods",
-        ],
-        "remove it, and set it in a profile of your own: other programs on the host have to fit it",
-    ),
-    (&["shutdownGracePeriodByPodPriority"], "remove it: it excludes the grace periods that the profile sets"),
-    (
-        &["cpuManagerPolicy", "cpuManagerPolicyOptions", "cpuManagerReconcilePeriod", "memoryManagerPolicy"],
-        "remove it: a kubelet with another policy starts only on an empty node, after its state file was deleted, and \
-         FMP does not do that yet",
-    ),
-    (
-        &["reservedMemory", "reservedSystemCPUs"],
-        "remove it: it needs a policy for processors or memory, which FMP does not set",
-    ),
-    (&["memoryThrottlingFactor"], "remove it: only the unfinished feature MemoryQoS reads it"),
-    (
-        &[
-            "cgroupRoot",
-            "cgroupsPerQOS",
-            "enforceNodeAllocatable",
-            "kubeReservedCgroup",
-            "kubeletCgroups",
-            "systemCgroups",
-            "systemReservedCgroup",
-        ],
-        "remove it: pods and services run in the cgroups that systemd and the kubelet make for them",
-    ),
-    (&["runOnce", "staticPodPath", "staticPodURL", "staticPodURLHeader"], "remove it: pods come from the API only"),
-    (
-        &[
-            "address",
-            "authentication",
-            "authorization",
-            "clusterDNS",
-            "containerRuntimeEndpoint",
-            "enableServer",
-            "healthzBindAddress",
-            "healthzPort",
-            "imageServiceEndpoint",
-            "port",
-            "readOnlyPort",
-            "registerNode",
-            "resolvConf",
-            "rotateCertificates",
-            "serverTLSBootstrap",
-            "tlsCertFile",
-            "tlsCipherSuites",
-            "tlsMinVersion",
-            "tlsPrivateKeyFile",
-        ],
-        "remove it: the rest of the cluster relies on FMP's value",
-    ),
 ];
 
 /// The thresholds that apply if the user writes none: images are deleted when the disk is fuller than the first, until
@@ -517,8 +301,8 @@ fn check_needs(sink: &Sink, fields: &Fields, others: &Fields, version: Option<Ku
     };
     for (name, gate) in FIELDS_OF_FEATURES.iter().filter(|(name, _)| is_known(name)) {
         let is_used = find(name).is_some_and(|value| *value != Tree::Bool(false));
-        let is_on = find("featureGates").and_then(|gates| gates.get(gate)) == Some(&Tree::Bool(true));
-        if is_used && !is_on {
+        let written = find("featureGates").and_then(|gates| gates.get(gate)).map(|on| *on == Tree::Bool(true));
+        if is_used && !gates::is_on(gate, written, version) {
             report(name, "featureGates", format!("write `featureGates = {{ {gate} = true }}` beside it, or remove it"));
         }
     }

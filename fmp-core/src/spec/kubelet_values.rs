@@ -1,13 +1,13 @@
 //! Values of fields with which a kubelet does not start, although they have the right type.
 //!
 //! The rules are those of the kubelet's own validation in Kubernetes 1.29.15: [`ValidateKubeletConfiguration`], and the parsers that
-//! run after it.
+//! run after it. The rules for newer fields are those of 1.37.3.
 //!
 //! [`ValidateKubeletConfiguration`]: https://github.com/kubernetes/kubernetes/blob/v1.29.15/pkg/kubelet/apis/config/validation/validation.go
 
 use std::collections::BTreeMap;
 
-use super::values::seconds;
+use super::{gates, values::seconds};
 use crate::{KubeVersion, tree::Tree};
 
 /// The age at which unused images may be deleted, in seconds, if no field says otherwise.
@@ -16,6 +16,9 @@ const USUAL_MINIMUM_AGE_S: f64 = 120.0;
 /// The beginnings of sysctls that pods can have for themselves
 /// ([source](https://github.com/kubernetes/component-helpers/blob/v0.29.15/node/util/sysctl/namespace.go)).
 const NAMESPACED_SYSCTLS: &[&str] = &["kernel.shm", "kernel.msg", "kernel.sem", "fs.mqueue.", "net."];
+
+const NAMESPACED_ADVICE: &str =
+    "names that begin with `net.`, `kernel.shm`, `kernel.msg`, `kernel.sem` or `fs.mqueue.`: pods share the others";
 
 /// Says what to write instead of `value` in the field `name`. Returns `None` if a kubelet starts with this value. `find` returns the
 /// value of another field of the same kubelet.
@@ -39,14 +42,10 @@ pub(super) fn advice<'t>(
             let advice = format!("`{previous}`, the previous minor version, or remove it");
             return (value.text() != Some(&previous)).then_some(advice);
         }
-        "allowedUnsafeSysctls" => {
-            let is_of_pods = |sysctl: &Tree| {
-                let name = sysctl.text().unwrap_or_default().replace('/', ".");
-                NAMESPACED_SYSCTLS.iter().any(|begin| name.starts_with(begin))
-            };
-            let advice = "names that begin with `net.`, `kernel.shm`, `kernel.msg`, `kernel.sem` or `fs.mqueue.`: pods share the others";
-            (advice, value.list()?.iter().all(is_of_pods))
-        }
+        "allowedUnsafeSysctls" => (
+            NAMESPACED_ADVICE,
+            value.list()?.iter().all(|sysctl| is_namespaced(sysctl.text().unwrap_or_default(), version)),
+        ),
         "enableSystemLogQuery" => {
             let is_refused = *value == Tree::Bool(true) && find("enableSystemLogHandler") == Some(&Tree::Bool(false));
             ("it only beside `enableSystemLogHandler = true`", !is_refused)
@@ -56,12 +55,22 @@ pub(super) fn advice<'t>(
             ("a time for each signal, such as `2m`", entries(value).all(|(_, period)| is_time(period)))
         }
         "featureGates" => {
+            let refused = |(gate, on): (&String, &Tree)| match on {
+                Tree::Bool(on) => gates::advice(gate, *on, version?),
+                _ => None,
+            };
+            if let Some(advice) = entries(value).find_map(refused) {
+                return Some(advice);
+            }
             ("true or false for each gate", entries(value).all(|(_, gate)| matches!(gate, Tree::Bool(_))))
         }
         "memorySwap" => {
-            let is_known =
-                |behavior: &Tree| ["LimitedSwap", "UnlimitedSwap"].contains(&behavior.text().unwrap_or_default());
-            let advice = "`swapBehavior = \"LimitedSwap\"` or `\"UnlimitedSwap\"`";
+            let (other, advice) = if version?.minor < 30 {
+                ("UnlimitedSwap", "`swapBehavior = \"LimitedSwap\"` or `\"UnlimitedSwap\"`")
+            } else {
+                ("NoSwap", "`swapBehavior = \"LimitedSwap\"` or `\"NoSwap\"`")
+            };
+            let is_known = |behavior: &Tree| ["LimitedSwap", other].contains(&behavior.text().unwrap_or_default());
             (advice, entries(value).all(|(field, behavior)| field == "swapBehavior" && is_known(behavior)))
         }
         "qosReserved" => {
@@ -77,9 +86,46 @@ pub(super) fn advice<'t>(
             let is_rate = rate.is_none_or(|rate| matches!(rate, Tree::Whole(0..=1_000_000)));
             ("`samplingRatePerMillion` from 0 to 1000000", is_rate)
         }
+        _ => return advice_for_newer_field(name, value, find, version),
+    };
+    (!is_good).then(|| advice.to_owned())
+}
+
+/// Does what [`advice`] does, for the rules that came after Kubernetes 1.29.
+fn advice_for_newer_field<'t>(
+    name: &str,
+    value: &Tree,
+    find: impl Fn(&str) -> Option<&'t Tree>,
+    version: Option<KubeVersion>,
+) -> Option<String> {
+    let time = |value: &Tree| value.text().and_then(seconds);
+    let (advice, is_good) = match name {
+        "containerLogMonitorInterval" => ("a time of at least `3s`", time(value)? >= 3.0),
+        "imageMinimumGCAge" if version?.minor >= 36 => ("a time of 0 or more", time(value)? >= 0.0),
+        "crashLoopBackOff" => {
+            let period = time(value.get("maxContainerRestartPeriod")?);
+            ("`maxContainerRestartPeriod` from `1s` to `300s`", period.is_some_and(|it| (1.0..=300.0).contains(&it)))
+        }
+        "userNamespaces" => {
+            let is_good = matches!(value.get("idsPerPod")?, Tree::Whole(ids @ 1..=0xffff_ffff) if ids % 65_536 == 0);
+            ("a multiple of 65536 as `idsPerPod`", is_good)
+        }
+        "preloadedImagesVerificationAllowlist" => {
+            let policy = find("imagePullCredentialsVerificationPolicy").and_then(Tree::text);
+            let advice = "it only beside `imagePullCredentialsVerificationPolicy = \"NeverVerifyAllowlistedImages\"`";
+            (advice, value.list()?.is_empty() || policy == Some("NeverVerifyAllowlistedImages"))
+        }
+        "defaultPodSysctls" => (NAMESPACED_ADVICE, entries(value).all(|(sysctl, _)| is_namespaced(sysctl, version))),
         _ => return None,
     };
     (!is_good).then(|| advice.to_owned())
+}
+
+fn is_namespaced(sysctl: &str, version: Option<KubeVersion>) -> bool {
+    let name = sysctl.replace('/', ".");
+    let is_newer = (name == "kernel.domainname" || name.starts_with("user."))
+        && version.is_some_and(|version| version.minor >= 37);
+    is_newer || NAMESPACED_SYSCTLS.iter().any(|begin| name.starts_with(begin))
 }
 
 fn entries(value: &Tree) -> impl Iterator<Item = (&String, &Tree)> {

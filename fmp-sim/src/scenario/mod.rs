@@ -8,6 +8,7 @@
 mod fences;
 #[cfg(test)]
 mod killed;
+mod lock;
 #[cfg(test)]
 mod lost;
 #[cfg(test)]
@@ -96,6 +97,7 @@ impl Catalog {
             .map_err(|problems| SetupError::File(format!("{problems:?}")))?;
         let lock = Lock::parse(&self.lock.replace("1.29.15", shape.kubernetes))
             .map_err(|error| SetupError::Lock(error.to_string()))?;
+        let lock = lock::with_releases_for(lock, spec.kubernetes);
         let case = Arc::new(Case::new(spec, Arc::new(lock))?);
         // Many shapes are drawn, but only few of them are used for complete worlds.
         if self.cases.len() > 64 {

@@ -65,7 +65,7 @@ pub fn run_of(deck: Deck, catalog: &mut Catalog, seed: u64) -> Result<Report, Se
     let drawn = Drawn::of_deck(deck, seed);
     let case = catalog.case(&drawn.then)?;
     let swarm = match deck {
-        Deck::First => Swarm::draw(seed, &case.spec, WINDOW_MS),
+        Deck::First | Deck::Minors => Swarm::draw(seed, &case.spec, WINDOW_MS),
         Deck::DayTwo | Deck::Upkeep => {
             Swarm::draw_for_all(seed, &case.spec, duration_without_faults_ms(catalog, &drawn)?)
         }
@@ -131,13 +131,13 @@ fn play(
         sim.use_cluster_file(ClusterFile::new(drawn.then.file(), catalog.profiles.clone(), case));
     }
     let healed_ms = match deck {
-        Deck::First | Deck::DataLoss | Deck::Rotation => FAULTS_END_MS,
+        Deck::First | Deck::Minors | Deck::DataLoss | Deck::Rotation => FAULTS_END_MS,
         Deck::DayTwo | Deck::Upkeep => FAULTS_END_MS.max(duration_without_faults_ms(catalog, &drawn)? * 2),
     };
     let SimulationResult { mut violations, counts, converged, rounds, trace } =
         play_through(sim, healed_ms, &mut |_| {});
     match deck {
-        Deck::First | Deck::DayTwo | Deck::Upkeep => {}
+        Deck::First | Deck::Minors | Deck::DayTwo | Deck::Upkeep => {}
         Deck::DataLoss => violations.retain(Violation::concerns_data),
         Deck::Rotation => {
             violations.retain(|found| found.concerns_data() || matches!(found, Violation::QuorumTaken(_)));

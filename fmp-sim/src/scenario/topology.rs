@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use fmp_core::profile::Profiles;
+use fmp_core::{KubeVersion, profile::Profiles};
 
 use crate::random::Stream;
 
@@ -44,6 +44,8 @@ pub enum Deck {
     /// Replacements of keys by two people with different copies of `cluster.toml`. Meanwhile mains are off, come back, or are not
     /// named in the file. Only violations that concern data or etcd's quorum count.
     Rotation,
+    /// The scenarios of [`Deck::First`], with any version of Kubernetes that FMP supports.
+    Minors,
 }
 
 /// A scenario without its faults.
@@ -102,7 +104,7 @@ pub(super) fn profiles() -> Profiles {
     PROFILES_WITH_ONE_CHANGE.into_iter().chain([PROFILE_WITH_MOVED_ETCD]).fold(Profiles::shipped(), add)
 }
 
-/// The versions of Kubernetes that are drawn: the newest patch release of each minor version.
+/// The versions of Kubernetes that all decks except [`Deck::Minors`] draw.
 const KUBERNETES_VERSIONS: [&str; 3] = ["1.27.16", "1.28.15", "1.29.15"];
 
 impl Shape {
@@ -166,6 +168,7 @@ impl Drawn {
     pub fn of_deck(deck: Deck, seed: u64) -> Self {
         match deck {
             Deck::First => Self::of(seed),
+            Deck::Minors => Self::of(seed).with_any_version(&mut Stream::new(seed, "minor")),
             Deck::DayTwo => {
                 Self::upgrade_or_retirement(&mut Stream::new(seed, "day two")).with_environment_and_disks(seed)
             }
@@ -181,6 +184,14 @@ impl Drawn {
     /// four work nodes.
     pub fn of(seed: u64) -> Self {
         Self::drawn_on_existing_machines(seed).with_environment_and_disks(seed)
+    }
+
+    /// Moves a scenario to another version of Kubernetes. An upgrade still goes up by one minor version.
+    fn with_any_version(mut self, stream: &mut Stream) -> Self {
+        let step = usize::from(self.kind == Kind::Upgrade);
+        let at = usize::try_from(stream.below((KubeVersion::KNOWN.len() - step) as u64)).unwrap_or_default();
+        (self.shape.kubernetes, self.then.kubernetes) = (KubeVersion::KNOWN[at], KubeVersion::KNOWN[at + step]);
+        self
     }
 
     /// Adds to a scenario the kind of environment, the disks, and whether a leaving machine is destroyed.

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt::Write as _, sync::Arc};
 
 use super::super::{
     common::Common,
-    images,
+    images, minor,
     paths::{
         self, CONTAINERD_CONFIG as CONFIG, key,
         unit::{CONTAINERD as UNIT, HOST},
@@ -14,7 +14,7 @@ use super::super::{
     service::{RESTART_DELAY, Ready, Service, ServiceKind, restart},
 };
 use crate::{
-    profile::CgroupDriver,
+    profile::{CgroupDriver, Snapshotter},
     resource::{Input, Text},
     spec::Role,
 };
@@ -100,7 +100,8 @@ fn search_path(common: &Common<'_>) -> String {
 /// one more runtime would replace all of FMP's settings for Kubernetes
 /// (<https://github.com/containerd/containerd/issues/5837>).
 fn add_config(recipe: &mut Recipe<'_>, common: &Common<'_>) {
-    let (plain, is_systemd) = (config(common), common.settings.cgroup_driver == CgroupDriver::Systemd);
+    let (plain, is_systemd) =
+        (config(common) + unpacking(common), common.settings.cgroup_driver == CgroupDriver::Systemd);
     let shared = Text::new(plain.as_str());
     recipe.add_file_per_node_with_mode(CONFIG, 0o644, move |node| match &node.node.runtimes {
         runtimes if runtimes.is_empty() => shared.clone(),
@@ -165,6 +166,16 @@ state = "/run/containerd"
   config_path = "{registries}"
 "#
     )
+}
+
+/// The part of the configuration that lets containerd unpack what it pulls. By default its transfer service knows only overlayfs.
+fn unpacking(common: &Common<'_>) -> &'static str {
+    match common.settings.snapshotter {
+        Snapshotter::Native if minor::pulls_by_transfer_service(common.minor, common.lock) => {
+            "\n[[plugins.\"io.containerd.transfer.v1.local\".unpack_config]]\n  platform = \"linux/amd64\"\n  snapshotter = \"native\"\n"
+        }
+        Snapshotter::Native | Snapshotter::Overlayfs => "",
+    }
 }
 
 fn crictl() -> String {

@@ -61,7 +61,7 @@ pub(super) fn add(recipe: &mut Recipe<'_>, common: &Common<'_>) {
 /// The kubeconfig of flanneld, and the files that flanneld reads because of it.
 ///
 /// flanneld lists all Nodes, and writes its address into the status of its own Node. Since version 2 of the settings it
-/// is the same client as the kubelet on its node, which may do exactly this. Before, all nodes had one client, which may
+/// is the same client as the kubelet on its node, which may do exactly this (see `Minor::binds_node_readers`). Before, all nodes had one client, which may
 /// change the status of every Node.
 fn client(recipe: &mut Recipe<'_>, common: &Common<'_>) -> (&'static str, Vec<Input>) {
     match common.spec.settings {

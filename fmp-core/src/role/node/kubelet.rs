@@ -17,6 +17,7 @@ use super::super::{
 };
 use crate::{
     net::Cidr,
+    profile::KernelIs,
     resource::{Authority, Input, Text},
     spec::{NetworkMode, Role, SettingsVersion, Volumes},
     tree::Tree,
@@ -119,9 +120,12 @@ fn service<'c>(common: &Common<'_>, config: &str, mounts: &'c str, inputs: Vec<I
         format!("--root-dir={root}"),
         "--node-ip=${NODE_IP}".to_owned(),
         "--hostname-override=${NODE_NAME}".to_owned(),
-        // By this flag the kubelet knows the pause image, which it must not delete when it frees space.
-        format!("--pod-infra-container-image={}", common.programs.pause.reference),
     ];
+    if common.minor.has_pause_flag {
+        // By this flag the kubelet knows the pause image, which it must not delete when it frees space. Later kubelets see that
+        // the image is pinned.
+        command.push(format!("--pod-infra-container-image={}", common.programs.pause.reference));
+    }
     match common.minor.runtime_endpoint {
         RuntimeEndpoint::Flag => {
             command.push(format!("--container-runtime-endpoint=unix://{}", paths::CONTAINERD_SOCKET));
@@ -171,6 +175,10 @@ fn text(common: &Common<'_>, role: Role, serving: &Pair, prefix: u8, fields: &BT
         RuntimeEndpoint::Config => {
             writeln!(text, "containerRuntimeEndpoint: unix://{}", paths::CONTAINERD_SOCKET).expect(STRING_WRITE_ERROR);
         }
+    }
+    // Machines that share a kernel have no choice of their cgroups.
+    if common.minor.refuses_cgroup_v1 && common.profile.host.kernel_is == KernelIs::Shared {
+        text += "failCgroupV1: false\n";
     }
     if fields.is_empty() { text } else { with_fields(&text, fields) }
 }

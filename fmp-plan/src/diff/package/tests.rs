@@ -107,15 +107,15 @@ fn packages_of_an_unknown_operating_system_wait_for_a_person() {
         until.contains("what the package of haproxy is called in arch 12") && until.contains("source = \"none\""),
         "{until}"
     );
-    // Debian 13 uses the package names of Debian 12, but can't use the bundle's files for Debian 12.
+    // Debian 14 uses the package names of Debian 13, but can't use the bundle's files for Debian 13.
     lab.host(NODE).facts.os_id = "debian".into();
-    lab.host(NODE).facts.os_version = "13".into();
+    lab.host(NODE).facts.os_version = "14".into();
     assert_eq!(installs(&lab).0, "haproxy");
     let mut lab = Lab::packed(1, 2, "bundle");
     lab.package(NODE, "haproxy", None);
-    lab.host(NODE).facts.os_version = "13".into();
+    lab.host(NODE).facts.os_version = "14".into();
     let until = waits(&lab.plan(), "work-1/package/haproxy").unwrap().to_owned();
-    assert_eq!(until, "work-1 has Debian 12: the bundle's packages are for that very edition");
+    assert_eq!(until, "work-1 has Debian 13: the bundle's packages are for that very edition");
 }
 
 #[test]

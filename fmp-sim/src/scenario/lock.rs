@@ -1,0 +1,39 @@
+//! Gives the lock of a scenario the releases that later versions of Kubernetes need.
+
+use fmp_core::{
+    Digest, KubeVersion,
+    bundle::{Entry, Kind, Lock, SourceKind},
+};
+
+const CONTAINERD: &[&str] = &["containerd", "containerd-shim-runc-v2", "ctr"];
+const ETCD: &[&str] = &["etcd", "etcdctl", "etcdutl"];
+
+/// From which minor version of Kubernetes on some programs have which release, as in the `bundle.toml` of FMP.
+const RELEASES: [(u16, &[&str], &str); 5] = [
+    (30, &["runc"], "1.5.3"),
+    (30, CONTAINERD, "1.7.32"),
+    (30, ETCD, "3.5.36"),
+    (34, ETCD, "3.6.17"),
+    (35, CONTAINERD, "2.3.7"),
+];
+
+/// The size of each of these programs in bytes.
+const SIZE: u64 = 2000;
+
+pub(super) fn with_releases_for(mut lock: Lock, kubernetes: KubeVersion) -> Lock {
+    for (_, names, version) in RELEASES.into_iter().filter(|(first, ..)| *first <= kubernetes.minor) {
+        for name in names.iter().filter_map(|name| name.parse().ok()) {
+            let (digest, version) = (Digest::of(format!("{name} {version}")), version.to_owned());
+            lock.insert(Entry {
+                name,
+                version,
+                digest,
+                size: SIZE,
+                kind: Kind::Binary,
+                source: SourceKind::Go,
+                manifest: None,
+            });
+        }
+    }
+    lock
+}
