@@ -1,0 +1,107 @@
+# Runs Kubernetes' conformance tests on a new cluster of seven machines, with the Kubernetes of bundle.lock. Specs that fail are
+# repeated alone. The reports are in target/conformance/VERSION.
+#
+# FMP_FOCUS chooses other specs, by a regular expression. FMP_KEEP=1 keeps the machines.
+set -euo pipefail
+. "$(dirname "${BASH_SOURCE[0]}")/common.sh"
+. scripts/lib/prerequisites.sh
+. scripts/lib/bundle.sh
+. scripts/lib/conformance-images.sh
+
+version=$(locked_kubernetes)
+work=$(realpath "$target")/conformance/$version
+cluster=fmp-real
+# The tests use a server of this version with every cluster.
+sample_version=1.29.15
+# How many specs run at the same time. Most of them wait more than they compute.
+processes=6
+
+fmp() { "$target/debug/fmp" --file "$work/cluster.toml" --lock "$bundle_lock" "$@"; }
+
+# blob NAME: prints the path of a program of the bundle.
+blob() { echo "$store/blobs/$(sed -n "/^\[artifact\.$1\]\$/,/^digest/s/^digest = \"sha256:\(.*\)\"\$/\1/p" "$bundle_lock")"; }
+
+# module_field VERSION FIELD: downloads the module of Kubernetes, and prints one of its paths.
+module_field() { (cd / && go mod download -json "k8s.io/kubernetes@v$1") | sed -n "s/^\t\"$2\": \"\(.*\)\",\$/\1/p"; }
+
+# go_with VERSION COMMAND…: runs Go in a module that requires Kubernetes. The settings are those of the bundle, so that Go uses the
+# packages that it has compiled for it.
+go_with() {
+    local module=$work/module-$1
+    mkdir -p "$module"
+    if [[ ! -e $module/go.sum ]]; then
+        printf 'module fmp.local/conformance\n\ngo 1.21\n\nrequire k8s.io/kubernetes v%s\n' "$1" >"$module/go.mod"
+        sed -n "s|^\t\(k8s.io/[^ ]*\) => ./staging/.*|replace \1 => \1 v0.${1#1.}|p" "$(module_field "$1" GoMod)" >>"$module/go.mod"
+    fi
+    shift
+    (cd "$module" && GOFLAGS='-mod=mod -buildvcs=false -trimpath' GOWORK=off CGO_ENABLED=0 GOAMD64=v1 go "$@")
+}
+
+build_tests() {
+    local images=k8s.io/kubernetes/test/images small=-ldflags='-s -w'
+    go_with "$version" test -c -vet=off "$small -X k8s.io/component-base/version.gitVersion=v$version" \
+        -o "$work/bin/e2e.test" k8s.io/kubernetes/test/e2e
+    go_with "$version" build "$small" -o "$work/bin/" "$images/agnhost" "$images/nonewprivs" github.com/onsi/ginkgo/v2/ginkgo
+    go_with "$sample_version" build "$small" -o "$work/bin/" k8s.io/sample-apiserver
+    install "$(blob kubectl)" "$work/bin/kubectl"
+}
+
+# import_images NODE
+import_images() {
+    local folder=/var/lib/fmp-local/$cluster address
+    address=$(<"$folder/machines/$1/address")
+    echo "$address $(ssh-keygen -y -f "$folder/machines/$1/host_key")" >"$work/known_hosts"
+    # shellcheck disable=SC2016
+    nsenter "--net=/run/netns/fmp-$cluster" ssh -F none -i "$folder/operator_key" -o "UserKnownHostsFile=$work/known_hosts" \
+        -o BatchMode=yes "root@$address" \
+        '"$(sed -n "s/^program //p" /var/lib/fmp/ledger/artifact%2Fctr)" -n k8s.io images import --no-unpack -' <"$work/images.tar" >/dev/null
+}
+
+create_cluster() {
+    rm --force "$work/cluster.toml"
+    fmp init >/dev/null
+    sed --in-place "s/\"fmp-local\"/\"$cluster\"/" "$work/cluster.toml"
+    trap 'rm --force "$work/kubeconfig"; [[ -n ${FMP_KEEP-} ]] || fmp destroy --name "$cluster"' EXIT
+    fmp apply --yes | tail -n 1
+    fmp kubeconfig --embed --out "$work/kubeconfig"
+    local node
+    for node in work-{1..4}; do import_images "$node"; done
+}
+
+# specs REPORT OPTION…: runs specs in the network of the machines.
+specs() {
+    local report=$1
+    shift
+    nsenter "--net=/run/netns/fmp-$cluster" "$work/bin/ginkgo" --no-color --silence-skips --fail-on-empty -v --timeout=5h \
+        "--output-dir=$work" "--junit-report=$report.xml" "$@" "$work/bin/e2e.test" -- \
+        --kubeconfig "$work/kubeconfig" --kubectl-path "$work/bin/kubectl" --provider skeleton >"$work/$report.log" 2>&1 || {
+        tail -n 8 "$work/$report.log"
+        return 1
+    }
+    tail -n 6 "$work/$report.log"
+}
+
+# failed_specs REPORT: prints a regular expression for each spec that failed. The labels at the end of its name are left out,
+# and each character with a special meaning becomes a dot.
+failed_specs() {
+    sed -n 's/.*<testcase name="\[It\] \([^"]*\)" .* status="\(failed\|panicked\|timedout\)".*/\1/p' "$work/$1.xml" |
+        sed 's/ \[[^]]*\]$//; s/&[#a-z0-9]*;/./g; s/[^A-Za-z0-9 ]/./g'
+}
+
+need_machines
+need_sources
+install_packages $(packages_for curl:curl dig:bind9-dnsutils nc.openbsd:netcat-openbsd ssh:openssh-client)
+cargo test --quiet --workspace --test real --no-run
+mkdir -p "$work/bin"
+say "building the tests of Kubernetes $version"
+[[ -x $work/bin/kubectl ]] || build_tests
+sources=$(module_field "$version" Dir)/test/images
+make_images
+say "creating the cluster"
+create_cluster
+say "running the specs; $work/all.log shows how far they are"
+! specs all "--procs=$processes" "--focus=${FMP_FOCUS:-\[Conformance\]}" || exit 0
+failed=$(failed_specs all)
+[[ -n $failed ]] || die "the tests have failed outside of a spec"
+say "repeating $(wc --lines <<<"$failed") specs alone"
+specs alone "--focus=$(paste --serial --delimiters='|' <<<"$failed")"
