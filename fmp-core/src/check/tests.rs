@@ -434,11 +434,11 @@ fn a_profile_names_a_package_as_the_system_does() {
         for (program, packages) in &profile.host.programs {
             let of = |manager| os::systems().iter().filter(move |system| system.manager == manager);
             for (by, package) in packages {
-                // The name in a profile counts only for systems that have no data file, and these differ.
-                assert!(
-                    of(by.manager()).any(|system| system.package_of(program) == Some(package)),
-                    "{program} of {name}"
-                );
+                let others = of(by.manager()).filter(|system| system.package_of(program) != Some(package));
+                // From Rocky Linux 9 on, the package of iptables has another name.
+                let is_renamed = program == "iptables" && by.manager() == os::Manager::Rpm;
+                let expected: &[&str] = if is_renamed { &["rocky-9", "rocky-10"] } else { &[] };
+                assert_eq!(others.map(|system| &*system.word).collect::<Vec<_>>(), expected, "{program} of {name}");
             }
         }
     }
