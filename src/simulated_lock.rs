@@ -31,7 +31,11 @@ pub(crate) fn of(spec: &Spec) -> miette::Result<Lock> {
 
 /// Replaces those entries that a real bundle for this version of Kubernetes has in another release.
 fn for_kubernetes(mut lock: Lock, version: KubeVersion) -> miette::Result<Lock> {
-    let (usual, wanted) = (Manifest::shipped().outline(), Manifest::shipped().for_kubernetes(version)?.outline());
+    if lock.kubernetes() == Some(version) {
+        return Ok(lock);
+    }
+    let shipped = Manifest::shipped();
+    let (usual, wanted) = (shipped.outline(), shipped.for_kubernetes(version)?.outline());
     let is_later = usual.kubernetes().is_some_and(|usual| version.minor > usual.minor);
     for entry in wanted.entries() {
         // Some releases in `USUAL` are older than those of today's bundle, and too old for a later Kubernetes.

@@ -46,8 +46,8 @@ fn cgroup(host: &CheckedHost<'_>) -> Vec<Finding> {
 }
 
 fn kernel(host: &CheckedHost<'_>) -> Vec<Finding> {
-    let Some((major, minor)) = minor::of(host.kubernetes).and_then(|minor| minor.kernel) else { return Vec::new() };
-    let (found, wanted) = (&host.facts.kernel, KernelVersion { major, minor });
+    let Some(wanted) = minor::of(host.kubernetes).and_then(|minor| minor.kernel) else { return Vec::new() };
+    let found = &host.facts.kernel;
     // The check of the profile reports a version that can't be read.
     if found.parse::<KernelVersion>().ok().is_none_or(|kernel| kernel >= wanted) {
         return Vec::new();

@@ -6,7 +6,7 @@
 use std::fmt;
 
 use super::error::LowerError;
-use crate::{KubeVersion, bundle::Lock};
+use crate::{KubeVersion, bundle::Lock, profile::KernelVersion};
 
 /// The configuration that depends on the minor version of Kubernetes.
 #[derive(Debug, PartialEq, Eq)]
@@ -29,9 +29,9 @@ pub(crate) struct Minor {
     pub(crate) has_bundled_runc: bool,
     /// Whether the kubelet starts on a host with cgroup v1 only with `failCgroupV1: false`.
     pub(crate) refuses_cgroup_v1: bool,
-    /// The oldest kernel that upstream supports, as major and minor number. `None` if the profile alone decides. The figure is
+    /// The oldest kernel that upstream supports. `None` if the profile alone decides. The figure is
     /// that of [kubeadm's checks](https://github.com/kubernetes/system-validators/blob/v1.12.1/validators/types_unix.go).
-    pub(crate) kernel: Option<(u32, u32)>,
+    pub(crate) kernel: Option<KernelVersion>,
     /// The releases of etcd that work.
     ///
     /// Releases before 3.5.20 promote a learner only in one of their two stores. After a later upgrade to 3.6, etcd then finds a
@@ -113,7 +113,13 @@ const V32: Minor = Minor { number: 32, ..V31 };
 const V33: Minor = Minor { number: 33, etcd: between(Release(3, 5, 32), ETCD_3_6), ..V32 };
 const V34: Minor =
     Minor { number: 34, etcd: between(Release(3, 5, 32), ETCD_3_7), containerd: from(Release(1, 7, 28)), ..V33 };
-const V35: Minor = Minor { number: 35, has_pause_flag: false, refuses_cgroup_v1: true, kernel: Some((5, 4)), ..V34 };
+const V35: Minor = Minor {
+    number: 35,
+    has_pause_flag: false,
+    refuses_cgroup_v1: true,
+    kernel: Some(KernelVersion { major: 5, minor: 4 }),
+    ..V34
+};
 const V36: Minor = Minor { number: 36, containerd: from(Release(2, 2, 0)), ..V35 };
 const V37: Minor = Minor { number: 37, containerd: from(Release(2, 3, 0)), ..V36 };
 
@@ -134,14 +140,13 @@ pub(crate) fn of(version: KubeVersion) -> Option<&'static Minor> {
 
 /// Whether the bundle's etcd has the flags that replace those called `--experimental-…`. etcd 3.6 has both kinds.
 pub(super) fn has_stable_etcd_flags(lock: &Lock) -> bool {
-    lock.entry("etcd").and_then(|entry| Release::read(&entry.version)) >= Some(ETCD_3_6)
+    Release::in_lock(lock, "etcd") >= Some(ETCD_3_6)
 }
 
 /// Whether containerd pulls the images of pods with its transfer service, and FMP may configure that service. Clusters before
 /// Kubernetes 1.30 keep their configuration.
 pub(super) fn pulls_by_transfer_service(minor: &Minor, lock: &Lock) -> bool {
-    let release = lock.entry("containerd").and_then(|entry| Release::read(&entry.version));
-    minor.number >= 30 && release >= Some(Release(2, 1, 0))
+    minor.number >= 30 && Release::in_lock(lock, "containerd") >= Some(Release(2, 1, 0))
 }
 
 /// Checks that the bundle's releases of etcd and containerd work. A program that the bundle lacks is reported
@@ -167,6 +172,10 @@ impl ReleaseRange {
 }
 
 impl Release {
+    fn in_lock(lock: &Lock, name: &str) -> Option<Self> {
+        Self::read(&lock.entry(name)?.version)
+    }
+
     fn read(version: &str) -> Option<Self> {
         let mut numbers = version.split('.').map(|number| number.parse().ok());
         let release = Self(numbers.next()??, numbers.next()??, numbers.next()??);

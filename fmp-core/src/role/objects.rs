@@ -76,21 +76,13 @@ pub(super) fn health() -> [Object; 3] {
 }
 
 fn health_role() -> Object {
-    let manifest = format!(
-        r#"{{
-  "apiVersion": "rbac.authorization.k8s.io/v1",
-  "kind": "ClusterRole",
-  "metadata": {{ "name": "{HEALTH_ROLE}", "labels": {{ "app.kubernetes.io/managed-by": "fmp" }} }},
-  "rules": [
-    {{
+    let rules = r#"[
+    {
       "nonResourceURLs": ["/healthz", "/healthz/*", "/livez", "/livez/*", "/readyz", "/readyz/*"],
       "verbs": ["get"]
-    }}
-  ]
-}}
-"#
-    );
-    Object::new("ClusterRole", "", HEALTH_ROLE, manifest)
+    }
+  ]"#;
+    role(HEALTH_ROLE, rules)
 }
 
 /// The binding [`PUBLIC_INFO_BINDING`], changed so that it no longer applies to clients without a certificate. An
@@ -139,6 +131,20 @@ fn config_map(key: &str, field: &str, value: &str) -> Object {
     Object::new("ConfigMap", "kube-system", name, manifest)
 }
 
+/// A `ClusterRole`. `rules` is a list in JSON. Clusters store the digest of the manifest, so even its white space counts.
+fn role(name: &str, rules: &str) -> Object {
+    let manifest = format!(
+        r#"{{
+  "apiVersion": "rbac.authorization.k8s.io/v1",
+  "kind": "ClusterRole",
+  "metadata": {{ "name": "{name}", "labels": {{ "app.kubernetes.io/managed-by": "fmp" }} }},
+  "rules": {rules}
+}}
+"#
+    );
+    Object::new("ClusterRole", "", name, manifest)
+}
+
 fn binding(name: &str, role: &str, kind: &str, subject: &str) -> Object {
     let manifest = format!(
         r#"{{
@@ -156,32 +162,15 @@ fn binding(name: &str, role: &str, kind: &str, subject: &str) -> Object {
 /// The role of flanneld. flanneld reads the pod range of every node, and writes its own address into the status of its
 /// Node ([its rules](https://github.com/flannel-io/flannel/blob/v0.25.7/Documentation/kube-flannel.yml)).
 fn flanneld_role() -> Object {
-    let manifest = format!(
-        r#"{{
-  "apiVersion": "rbac.authorization.k8s.io/v1",
-  "kind": "ClusterRole",
-  "metadata": {{ "name": "{FLANNELD}", "labels": {{ "app.kubernetes.io/managed-by": "fmp" }} }},
-  "rules": [
-    {{ "apiGroups": [""], "resources": ["nodes"], "verbs": ["get", "list", "watch"] }},
-    {{ "apiGroups": [""], "resources": ["nodes/status"], "verbs": ["patch"] }}
-  ]
-}}
-"#
-    );
-    Object::new("ClusterRole", "", FLANNELD, manifest)
+    let rules = r#"[
+    { "apiGroups": [""], "resources": ["nodes"], "verbs": ["get", "list", "watch"] },
+    { "apiGroups": [""], "resources": ["nodes/status"], "verbs": ["patch"] }
+  ]"#;
+    role(FLANNELD, rules)
 }
 
 fn node_readers_role() -> Object {
-    let manifest = format!(
-        r#"{{
-  "apiVersion": "rbac.authorization.k8s.io/v1",
-  "kind": "ClusterRole",
-  "metadata": {{ "name": "{NODE_READERS}", "labels": {{ "app.kubernetes.io/managed-by": "fmp" }} }},
-  "rules": [{{ "apiGroups": [""], "resources": ["nodes"], "verbs": ["get", "list", "watch"] }}]
-}}
-"#
-    );
-    Object::new("ClusterRole", "", NODE_READERS, manifest)
+    role(NODE_READERS, r#"[{ "apiGroups": [""], "resources": ["nodes"], "verbs": ["get", "list", "watch"] }]"#)
 }
 
 /// The label of nodes that have a container runtime besides runc.
