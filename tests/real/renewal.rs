@@ -41,6 +41,13 @@ const HOURLY: &str =
 /// Prints the digest and the path of each certificate that the node renews.
 const DIGESTS: &str = r#"sed -n 's/^ *"path": "\(.*\)",$/\1/p' /etc/fmp/renewal.json | xargs sha256sum"#;
 
+/// Prints the path of each of these certificates that expires within 300 days.
+const SHORT_LIVED: &str = r#"
+for path in $(sed -n 's/^ *"path": "\(.*\)",$/\1/p' /etc/fmp/renewal.json); do
+    openssl x509 -noout -checkend 25920000 -in "$path" >/dev/null || echo "$path"
+done
+"#;
+
 pub(crate) fn run(lab: &Lab) {
     clients::deploy(lab);
     let clients = Clients::start(lab, &lab.path_of("cluster.toml"), &all_nodes().collect::<Vec<_>>());
@@ -49,15 +56,13 @@ pub(crate) fn run(lab: &Lab) {
     all_nodes().for_each(|node| _ = lab.sh(node, &SHORTEN.replace("LIFETIME", &LIFETIME_S.to_string())));
     wait_for("every node has renewed its certificates three times", LIMIT, || {
         note_certificates(lab, &mut seen);
-        all_were_renewed(&seen, RENEWALS)?;
+        all_were_renewed(&seen)?;
         all_programs_accept_each_other(lab)
     });
     all_nodes().for_each(|node| _ = lab.sh(node, LENGTHEN));
-    let mut last = BTreeMap::new();
-    note_certificates(lab, &mut last);
     wait_for("every node has certificates for a year", LIMIT, || {
-        note_certificates(lab, &mut last);
-        all_were_renewed(&last, 1)
+        let short: Vec<String> = all_nodes().map(|node| lab.sh(node, SHORT_LIVED)).collect();
+        if short.iter().all(String::is_empty) { Ok(()) } else { Err(format!("{short:#?}")) }
     });
     all_nodes().for_each(|node| _ = lab.sh(node, HOURLY));
     wait_for("all programs accept the last certificates", EVENT_TIMEOUT, || all_programs_accept_each_other(lab));
@@ -76,10 +81,10 @@ fn note_certificates(lab: &Lab, seen: &mut BTreeMap<String, BTreeSet<String>>) {
     }
 }
 
-fn all_were_renewed(seen: &BTreeMap<String, BTreeSet<String>>, times: usize) -> Result<(), String> {
+fn all_were_renewed(seen: &BTreeMap<String, BTreeSet<String>>) -> Result<(), String> {
     assert!(seen.len() > 3 * all_nodes().count(), "{seen:?}");
-    let late: Vec<String> =
-        seen.iter().filter(|(_, all)| all.len() <= times).map(|(name, all)| format!("{name} {}", all.len())).collect();
+    let late = seen.iter().filter(|(_, all)| all.len() <= RENEWALS);
+    let late: Vec<String> = late.map(|(name, all)| format!("{name} {}", all.len())).collect();
     if late.is_empty() { Ok(()) } else { Err(format!("{late:#?}")) }
 }
 
