@@ -20,6 +20,9 @@ layer_busybox() {
     chmod 755 "$1/bin/busybox"
     local applet
     for applet in $("$1/bin/busybox" --list); do [[ $applet == busybox ]] || ln -s busybox "$1/bin/$applet"; done
+    # Tests expect that the shell passes on variables such as `data-1`, and that it runs the `nc` of the image. The shell of
+    # Debian's busybox does neither.
+    copy_program "$1" sh bash
     ln -s /bin/env "$1/usr/bin/env"
     printf '%s\n' root:x:0:0::/root:/bin/sh user-defined-in-image:x:1000:1000::/:/bin/sh >"$1/etc/passwd"
     printf '%s\n' root:x:0: user-defined-in-image:x:1000: group-defined-in-image:x:50000:user-defined-in-image >"$1/etc/group"
@@ -28,8 +31,6 @@ layer_busybox() {
 
 layer_tools() {
     mkdir -p "$1/bin"
-    # The shell of busybox would call its own nc.
-    copy_program "$1" sh dash
     copy_program "$1" nc nc.openbsd
     local program
     for program in bash curl dig getent; do copy_program "$1" "$program" "$program"; done
@@ -47,31 +48,46 @@ layer_nonewprivs() { install -D --mode=4755 "$work/bin/nonewprivs" "$1/bin/nnp";
 layer_apiserver() { cp "$work/bin/sample-apiserver" "$1"; }
 layer_etcd() { install -D "$(blob etcd)" "$1/usr/local/bin/etcd"; }
 
-# image REFERENCE CONFIG LAYER…: prints the entry of an image for the archive's list, and writes its files. CONFIG has fields of
-# the image's configuration.
-image() {
-    local reference=$1 config=$2 layer digests=() files=()
-    shift 2
-    for layer; do
-        if [[ ! -e $work/images/$layer.tar ]]; then
-            mkdir "$work/layers/$layer"
-            "layer_$layer" "$work/layers/$layer"
-            tar --create --file "$work/images/$layer.tar" --directory "$work/layers/$layer" .
-        fi
-        digests+=("\"sha256:$(sha256sum <"$work/images/$layer.tar" | cut -d ' ' -f 1)\"")
-        files+=("\"$layer.tar\"")
-    done
-    local IFS=, name=${reference//[\/:]/-}.json
-    # The label gives each tag its own digest. Some tests wait until a container has another image.
-    printf '{"architecture":"amd64","os":"linux","rootfs":{"type":"layers","diff_ids":[%s]},"config":{%s,"Labels":{"name":"%s"},%s}}' \
-        "${digests[*]}" '"Env":["PATH=/usr/local/bin:/usr/bin:/bin"]' "$reference" "$config" >"$work/images/$name"
-    printf '{"Config":"%s","RepoTags":["%s"],"Layers":[%s]}\n' "$name" "$reference" "${files[*]}"
+# descriptor FOLDER TYPE FILE: puts a file into a folder under the name of its digest, and prints how a manifest refers to it.
+descriptor() {
+    local digest
+    digest=sha256:$(sha256sum <"$3" | cut -d ' ' -f 1)
+    ln --force "$3" "$1/$digest"
+    printf '{"mediaType":"application/vnd.oci.image.%s","digest":"%s","size":%s}' "$2" "$digest" "$(stat --format=%s "$3")"
 }
 
-# make_images: writes $work/images.tar, as `docker save` would. It has the images that the specs of conformance use.
+# image REFERENCE CONFIG LAYER…: writes the files of an image at the paths of a registry. CONFIG has fields of the image's
+# configuration.
+image() {
+    local reference=$1 config=$2 path=${1#*/} tag=${1##*:} layer layers=() digests=()
+    local folder=$work/registry/v2/${path%:*}
+    shift 2
+    mkdir -p "$folder"/{blobs,manifests}
+    for layer; do
+        if [[ ! -e $work/layers/$layer.tar ]]; then
+            mkdir "$work/layers/$layer"
+            "layer_$layer" "$work/layers/$layer"
+            tar --create --file "$work/layers/$layer.tar" --directory "$work/layers/$layer" .
+        fi
+        layers+=("$(descriptor "$folder/blobs" layer.v1.tar "$work/layers/$layer.tar")")
+        digests+=("$(grep --only-matching '"sha256:[^"]*"' <<<"${layers[-1]}")")
+    done
+    local IFS=, type=application/vnd.oci.image.manifest.v1+json
+    # The label gives each tag its own digest. Some tests wait until a container has another image.
+    printf '{"architecture":"amd64","os":"linux","rootfs":{"type":"layers","diff_ids":[%s]},"config":{%s,"Labels":{"name":"%s"},%s}}' \
+        "${digests[*]}" '"Env":["PATH=/usr/local/bin:/usr/bin:/bin"]' "$reference" "$config" >"$folder/$tag.json"
+    printf '{"schemaVersion":2,"mediaType":"%s","config":%s,"layers":[%s]}' \
+        "$type" "$(descriptor "$folder/blobs" config.v1+json "$folder/$tag.json")" "${layers[*]}" >"$folder/manifests/$tag"
+    descriptor "$folder/manifests" manifest.v1+json "$folder/manifests/$tag" >/dev/null
+    # containerd needs the type of a manifest, and the web server knows types only by what follows the last dot of a name.
+    echo ".${tag##*.}:$type" >>"$work/registry/httpd.conf"
+}
+
+# make_images: writes the folder $work/registry, with which a web server answers like a registry. It has the images that the specs
+# of conformance use.
 make_images() {
-    rm --recursive --force "$work/images" "$work/layers"
-    mkdir "$work/images" "$work/layers"
+    rm --recursive --force "$work/registry" "$work/layers"
+    mkdir "$work/registry" "$work/layers"
     local name agnhost='"Entrypoint":["/agnhost"]'
     "$work/bin/e2e.test" --list-images | while read -r name; do
         case $name in
@@ -86,7 +102,5 @@ make_images() {
         */sample-apiserver:*) image "$name" '"Entrypoint":["/sample-apiserver"]' busybox apiserver ;;
         */etcd:*) image "$name" '"Cmd":["etcd"]' busybox etcd ;;
         esac
-    done | paste --serial --delimiters=, | sed 's/.*/[&]/' >"$work/manifest.json"
-    mv "$work/manifest.json" "$work/images"
-    (cd "$work/images" && tar --create --file ../images.tar -- *)
+    done
 }

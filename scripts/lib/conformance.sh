@@ -1,7 +1,8 @@
 # Runs Kubernetes' conformance tests on a new cluster of seven machines, with the Kubernetes of bundle.lock. Specs that fail are
 # repeated alone. The reports are in target/conformance/VERSION.
 #
-# FMP_FOCUS chooses other specs, by a regular expression. FMP_KEEP=1 keeps the machines.
+# FMP_FOCUS chooses other specs, by a regular expression. FMP_KEEP=1 keeps the machines. FMP_WITHOUT names nodes to leave out, for a
+# slow computer: "main-2 main-3 work-3 work-4".
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 . scripts/lib/prerequisites.sh
@@ -10,16 +11,29 @@ set -euo pipefail
 
 version=$(locked_kubernetes)
 work=$(realpath "$target")/conformance/$version
-cluster=fmp-real
+cluster=fmp-conformance
+in_network=(nsenter "--net=/run/netns/fmp-$cluster")
 # The tests use a server of this version with every cluster.
 sample_version=1.29.15
 # How many specs run at the same time. Most of them wait more than they compute.
 processes=6
+# The address of this computer in the network of the machines, and a port for the registry of the tests.
+registry=198.18.0.1:5000
+# Specs that need an image which can't be built here, each after its reason.
+skipped=(
+    # It looks for the files of Alpine Linux in the image `kitten`.
+    'ImageVolume should succeed with pod and pull policy of Always'
+)
 
 fmp() { "$target/debug/fmp" --file "$work/cluster.toml" --lock "$bundle_lock" "$@"; }
 
 # blob NAME: prints the path of a program of the bundle.
-blob() { echo "$store/blobs/$(sed -n "/^\[artifact\.$1\]\$/,/^digest/s/^digest = \"sha256:\(.*\)\"\$/\1/p" "$bundle_lock")"; }
+blob() {
+    local digest
+    digest=$(sed -n "/^\[artifact\.$1\]\$/,/^digest/s/^digest = \"sha256:\(.*\)\"\$/\1/p" "$bundle_lock")
+    [[ -n $digest ]] || die "$bundle_lock has no $1: run scripts/build-bundle"
+    echo "$store/blobs/$digest"
+}
 
 # module_field VERSION FIELD: downloads the module of Kubernetes, and prints one of its paths.
 module_field() { (cd / && go mod download -json "k8s.io/kubernetes@v$1") | sed -n "s/^\t\"$2\": \"\(.*\)\",\$/\1/p"; }
@@ -38,41 +52,49 @@ go_with() {
 }
 
 build_tests() {
-    local images=k8s.io/kubernetes/test/images small=-ldflags='-s -w'
-    go_with "$version" test -c -vet=off "$small -X k8s.io/component-base/version.gitVersion=v$version" \
+    local images=k8s.io/kubernetes/test/images small=-ldflags='-s -w' set='-X k8s.io/component-base/version' major minor
+    IFS=. read -r major minor _ <<<"$version"
+    go_with "$version" test -c -vet=off "$small $set.gitVersion=v$version $set.gitMajor=$major $set.gitMinor=$minor" \
         -o "$work/bin/e2e.test" k8s.io/kubernetes/test/e2e
     go_with "$version" build "$small" -o "$work/bin/" "$images/agnhost" "$images/nonewprivs" github.com/onsi/ginkgo/v2/ginkgo
     go_with "$sample_version" build "$small" -o "$work/bin/" k8s.io/sample-apiserver
     install "$(blob kubectl)" "$work/bin/kubectl"
 }
 
-# import_images NODE
-import_images() {
-    local folder=/var/lib/fmp-local/$cluster address
+# use_registry NODE: lets a node pull the images of the tests from this computer. Some specs pull even if the node has the image.
+use_registry() {
+    local folder=/var/lib/fmp-local/$cluster hosts=/etc/containerd/certs.d/registry.k8s.io address
     address=$(<"$folder/machines/$1/address")
     echo "$address $(ssh-keygen -y -f "$folder/machines/$1/host_key")" >"$work/known_hosts"
-    # shellcheck disable=SC2016
-    nsenter "--net=/run/netns/fmp-$cluster" ssh -F none -i "$folder/operator_key" -o "UserKnownHostsFile=$work/known_hosts" \
-        -o BatchMode=yes "root@$address" \
-        '"$(sed -n "s/^program //p" /var/lib/fmp/ledger/artifact%2Fctr)" -n k8s.io images import --no-unpack -' <"$work/images.tar" >/dev/null
+    "${in_network[@]}" ssh -F none -i "$folder/operator_key" -o "UserKnownHostsFile=$work/known_hosts" -o BatchMode=yes \
+        "root@$address" "mkdir -p $hosts && cat >$hosts/hosts.toml" <<<"server = \"http://$registry\""
+}
+
+clean_up() {
+    rm --force "$work/kubeconfig"
+    [[ -z ${server-} ]] || kill "$server" || true
+    [[ -n ${FMP_KEEP-} ]] || fmp destroy --name "$cluster"
 }
 
 create_cluster() {
     rm --force "$work/cluster.toml"
     fmp init >/dev/null
     sed --in-place "s/\"fmp-local\"/\"$cluster\"/" "$work/cluster.toml"
-    trap 'rm --force "$work/kubeconfig"; [[ -n ${FMP_KEEP-} ]] || fmp destroy --name "$cluster"' EXIT
-    fmp apply --yes | tail -n 1
-    fmp kubeconfig --embed --out "$work/kubeconfig"
     local node
-    for node in work-{1..4}; do import_images "$node"; done
+    for node in ${FMP_WITHOUT-}; do sed --in-place "/^\[nodes\.$node\]\$/,/^\$/d" "$work/cluster.toml"; done
+    trap clean_up EXIT
+    fmp apply --yes >"$work/apply.log" 2>&1 || die "the cluster was not created; see $work/apply.log"
+    fmp kubeconfig --embed --out "$work/kubeconfig"
+    "${in_network[@]}" "$work/layers/busybox/bin/httpd" -f -p "$registry" -h "$work/registry" -c "$work/registry/httpd.conf" &
+    server=$!
+    for node in $(sed -n 's/^\[nodes\.\(.*\)\]$/\1/p' "$work/cluster.toml"); do use_registry "$node"; done
 }
 
 # specs REPORT OPTION…: runs specs in the network of the machines.
 specs() {
     local report=$1
     shift
-    nsenter "--net=/run/netns/fmp-$cluster" "$work/bin/ginkgo" --no-color --silence-skips --fail-on-empty -v --timeout=5h \
+    "${in_network[@]}" "$work/bin/ginkgo" --no-color --silence-skips --fail-on-empty -v --timeout=5h \
         "--output-dir=$work" "--junit-report=$report.xml" "$@" "$work/bin/e2e.test" -- \
         --kubeconfig "$work/kubeconfig" --kubectl-path "$work/bin/kubectl" --provider skeleton >"$work/$report.log" 2>&1 || {
         tail -n 8 "$work/$report.log"
@@ -100,7 +122,8 @@ make_images
 say "creating the cluster"
 create_cluster
 say "running the specs; $work/all.log shows how far they are"
-! specs all "--procs=$processes" "--focus=${FMP_FOCUS:-\[Conformance\]}" || exit 0
+printf 'skipped: %s\n' "${skipped[@]}"
+! specs all "--procs=$processes" "--focus=${FMP_FOCUS:-\[Conformance\]}" "${skipped[@]/#/--skip=}" || exit 0
 failed=$(failed_specs all)
 [[ -n $failed ]] || die "the tests have failed outside of a spec"
 say "repeating $(wc --lines <<<"$failed") specs alone"

@@ -1,7 +1,8 @@
 # Removes the machines of killed test runs. The caller must have the lock for test runs.
 
-# The clusters of the tests: the main one, a foreign one beside it, and the machine for the tests of fmp-providers.
-own_clusters=(fmp-real fmp-real-b fmp-test-ssh)
+# The clusters of the tests: the main one, a foreign one beside it, the machine for the tests of fmp-providers, and the cluster
+# for Kubernetes' own tests.
+own_clusters=(fmp-real fmp-real-b fmp-test-ssh fmp-conformance)
 local_machines=/var/lib/fmp-local
 
 # left_behind: prints the names of these clusters that have machines or incomplete ones.
