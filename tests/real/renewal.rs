@@ -38,15 +38,12 @@ const LENGTHEN: &str = "rm -r /run/systemd/system/fmp-renew.service.d && systemc
 const HOURLY: &str =
     "rm -r /run/systemd/system/fmp-renew.timer.d && systemctl daemon-reload && systemctl restart fmp-renew.timer";
 
-/// Prints the digest and the path of each certificate that the node renews.
-const DIGESTS: &str = r#"sed -n 's/^ *"path": "\(.*\)",$/\1/p' /etc/fmp/renewal.json | xargs sha256sum"#;
+/// Prints the path of each certificate that the node renews.
+const PATHS: &str = r#"sed -n 's/^ *"path": "\(.*\)",$/\1/p' /etc/fmp/renewal.json"#;
 
-/// Prints the path of each of these certificates that expires within 300 days.
-const SHORT_LIVED: &str = r#"
-for path in $(sed -n 's/^ *"path": "\(.*\)",$/\1/p' /etc/fmp/renewal.json); do
-    openssl x509 -noout -checkend 25920000 -in "$path" >/dev/null || echo "$path"
-done
-"#;
+/// Reads paths of certificates, and prints those that expire within 300 days.
+const SHORT_LIVED: &str =
+    r#"while read -r path; do openssl x509 -noout -checkend 25920000 -in "$path" >/dev/null || echo "$path"; done"#;
 
 pub(crate) fn run(lab: &Lab) {
     clients::deploy(lab);
@@ -61,7 +58,7 @@ pub(crate) fn run(lab: &Lab) {
     });
     all_nodes().for_each(|node| _ = lab.sh(node, LENGTHEN));
     wait_for("every node has certificates for a year", LIMIT, || {
-        let short: Vec<String> = all_nodes().map(|node| lab.sh(node, SHORT_LIVED)).collect();
+        let short: Vec<String> = all_nodes().map(|node| lab.sh(node, &format!("{PATHS} | {SHORT_LIVED}"))).collect();
         if short.iter().all(String::is_empty) { Ok(()) } else { Err(format!("{short:#?}")) }
     });
     all_nodes().for_each(|node| _ = lab.sh(node, HOURLY));
@@ -74,7 +71,7 @@ pub(crate) fn run(lab: &Lab) {
 /// Adds the digest of each certificate to those that it has had.
 fn note_certificates(lab: &Lab, seen: &mut BTreeMap<String, BTreeSet<String>>) {
     for node in all_nodes() {
-        for line in lab.sh(node, DIGESTS).lines() {
+        for line in lab.sh(node, &format!("{PATHS} | xargs sha256sum")).lines() {
             let (digest, path) = line.split_once("  ").expect("sha256sum prints the digest and the path");
             seen.entry(format!("{node}: {path}")).or_default().insert(digest.to_owned());
         }
