@@ -1,8 +1,7 @@
 # Runs Kubernetes' conformance tests on a new cluster of seven machines, with the Kubernetes of bundle.lock. Specs that fail are
 # repeated alone. The reports are in target/conformance/VERSION.
 #
-# FMP_FOCUS chooses other specs, by a regular expression. FMP_KEEP=1 keeps the machines. FMP_WITHOUT names nodes to leave out, for a
-# slow computer: "main-2 main-3 work-3 work-4".
+# FMP_FOCUS chooses other specs, by a regular expression. FMP_KEEP=1 keeps the machines.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 . scripts/lib/prerequisites.sh
@@ -80,13 +79,12 @@ create_cluster() {
     rm --force "$work/cluster.toml"
     fmp init >/dev/null
     sed --in-place "s/\"fmp-local\"/\"$cluster\"/" "$work/cluster.toml"
-    local node
-    for node in ${FMP_WITHOUT-}; do sed --in-place "/^\[nodes\.$node\]\$/,/^\$/d" "$work/cluster.toml"; done
     trap clean_up EXIT
     fmp apply --yes >"$work/apply.log" 2>&1 || die "the cluster was not created; see $work/apply.log"
     fmp kubeconfig --embed --out "$work/kubeconfig"
     "${in_network[@]}" "$work/layers/busybox/bin/httpd" -f -p "$registry" -h "$work/registry" -c "$work/registry/httpd.conf" &
     server=$!
+    local node
     for node in $(sed -n 's/^\[nodes\.\(.*\)\]$/\1/p' "$work/cluster.toml"); do use_registry "$node"; done
 }
 
