@@ -123,7 +123,7 @@ fn main() {
         let name = what.split_once(' ').map_or(what, |(_, name)| name);
         row(name, unit, all);
     }
-    println!("\nstep times, for fmp-sim/data/step-times.toml:\n\n{}", tally.table());
+    println!("\nstep times, for fmp-plan/sim/data/step-times.toml:\n\n{}", tally.table());
 }
 
 /// Limits what this computer sends to the machines to 100 Mbit/s in all. What machines send to each other is not limited.

@@ -15,18 +15,18 @@ use std::{
     sync::OnceLock,
 };
 
-/// The crates that use no I/O, clock, randomness or runtime.
-const PURE: &[&str] = &["fmp-core", "fmp-plan", "fmp-exec", "fmp-sim"];
+/// The folders of the crates that use no I/O, clock, randomness or runtime.
+const PURE: &[&str] = &["fmp-core", "fmp-plan", "fmp-plan/exec", "fmp-plan/sim"];
 
 /// The crates that the `Cargo.toml` of a pure crate must not name, not even for tests.
 const IMPURE: &[&str] = &["tokio", "russh", "reqwest", "rand"];
 
-/// The crates of this repository that each crate may depend on.
+/// The folder of each crate, and the crates of this repository that it may depend on.
 const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("fmp-core", &[]),
     ("fmp-plan", &["fmp-core"]),
-    ("fmp-exec", &["fmp-core", "fmp-plan"]),
-    ("fmp-sim", &["fmp-core", "fmp-exec", "fmp-plan"]),
+    ("fmp-plan/exec", &["fmp-core", "fmp-plan"]),
+    ("fmp-plan/sim", &["fmp-core", "fmp-exec", "fmp-plan"]),
     ("fmp-pki", &["fmp-core"]),
     ("fmp-s3", &["fmp-core"]),
     ("fmp-host", &["fmp-core", "fmp-pki", "fmp-s3"]),
@@ -189,10 +189,6 @@ impl File {
         self.path.ends_with(".sh") || (self.path.starts_with("scripts/") && self.text.starts_with("#!"))
     }
 
-    fn crate_name(&self) -> &str {
-        self.path.split('/').next().unwrap_or_default()
-    }
-
     /// Returns a problem for each line for which `meets` is true. `what` is the forbidden text that the problem names.
     fn lines_with(&self, what: &str, meets: impl Fn(&str) -> bool) -> Vec<String> {
         let lines = self.text.lines().zip(1..).filter(|(line, _)| meets(line));
@@ -228,7 +224,7 @@ fn dependencies(manifest: &str) -> BTreeSet<&str> {
 }
 
 fn pure_crates_have_no_impure_dependencies(file: &File) -> Vec<String> {
-    if !PURE.contains(&file.crate_name()) || !file.path.ends_with("/Cargo.toml") {
+    if !PURE.iter().any(|folder| file.path == format!("{folder}/Cargo.toml")) {
         return Vec::new();
     }
     IMPURE.iter().filter(|name| has_word(&file.text, name)).map(|name| format!("names `{name}`")).collect()
@@ -463,14 +459,14 @@ fn an_impure_dependency_is_found() {
     let check = pure_crates_have_no_impure_dependencies;
     rejects(check, "fmp-core/Cargo.toml", "[dependencies]\ntokio.workspace = true\n");
     rejects(check, "fmp-plan/Cargo.toml", "[dev-dependencies]\ndice = { package = \"rand\", version = \"0.9\" }\n");
-    accepts(check, "fmp-exec/Cargo.toml", "[dependencies]\nrandom-streams = \"1\"\n");
+    accepts(check, "fmp-plan/exec/Cargo.toml", "[dependencies]\nrandom-streams = \"1\"\n");
     accepts(check, "fmp-providers/Cargo.toml", "[dependencies]\ntokio.workspace = true\n");
 }
 
 #[test]
 fn a_dependency_on_a_crate_above_is_found() {
     let check = crates_depend_only_on_lower_crates;
-    rejects(check, "fmp-plan/Cargo.toml", "[dependencies]\nfmp-exec = { path = \"../fmp-exec\" }\n");
+    rejects(check, "fmp-plan/Cargo.toml", "[dependencies]\nfmp-exec = { path = \"exec\" }\n");
     rejects(check, "fmp-core/Cargo.toml", "[dev-dependencies]\nfmp-plan.workspace = true\n");
     accepts(
         check,

@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     fn asked(mode: &str) -> (Spec, Questions) {
-        let text = include_str!("../../fixtures/ssh-7/cluster.toml");
+        let text = include_str!("../../../fixtures/ssh-7/cluster.toml");
         let text = text.replace("mode = \"flannel\"", &format!("mode = \"{mode}\""));
         let spec = spec::parse("cluster.toml", &text, &Profiles::shipped()).unwrap();
         let questions = questions(&spec, &questions_graph(&spec));
@@ -138,7 +138,7 @@ mod tests {
     }
 
     fn questions_graph(spec: &Spec) -> Desired {
-        let lock = Lock::parse(include_str!("../../fixtures/bundle.lock")).unwrap();
+        let lock = Lock::parse(include_str!("../../../fixtures/bundle.lock")).unwrap();
         role::questions_graph(spec, &lock).unwrap()
     }
 

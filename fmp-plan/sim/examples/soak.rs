@@ -21,7 +21,7 @@ use fmp_sim::{
     scenario::{self, Catalog, Deck, Drawn, Kind, Report},
 };
 
-const LOCK: &str = include_str!("../../fixtures/bundle.lock");
+const LOCK: &str = include_str!("../../../fixtures/bundle.lock");
 
 /// The number of threads: as many as the smallest computer has on which FMP is built.
 const THREADS: usize = 2;

@@ -16,7 +16,7 @@ use crate::{
 };
 
 fn spec() -> Spec {
-    let text = include_str!("../../../fixtures/ssh-7/cluster.toml");
+    let text = include_str!("../../../../fixtures/ssh-7/cluster.toml");
     spec::parse("cluster.toml", text, &Profiles::shipped()).unwrap()
 }
 

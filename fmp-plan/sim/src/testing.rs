@@ -8,7 +8,7 @@ use crate::{
 };
 
 /// The bundle's lock that tests use for planning.
-pub(crate) const LOCK: &str = include_str!("../../fixtures/bundle.lock");
+pub(crate) const LOCK: &str = include_str!("../../../fixtures/bundle.lock");
 
 /// Returns a world with a complete cluster of this shape.
 pub(crate) fn settled(shape: &Shape) -> World {

@@ -13,7 +13,7 @@ use fmp_sim::{
     scenario::{self, Catalog, Deck, Drawn, Kind, Report},
 };
 
-const LOCK: &str = include_str!("../../fixtures/bundle.lock");
+const LOCK: &str = include_str!("../../../fixtures/bundle.lock");
 
 /// How many seeds of the first deck each test run plays, without compiler optimisation. `scripts/full seeds` plays a hundred
 /// thousand, with optimisation.
