@@ -317,7 +317,7 @@ fn check_toml_block(block: &str, profiles: &mut Profiles) -> Result<(), String> 
     }
     match name {
         Some("bundle.toml") => {
-            let whole = merged(table(include_str!("../fmp-bundle/bundle.toml"))?, &part);
+            let whole = merged(table(include_str!("../fmp-providers/bundle/bundle.toml"))?, &part);
             Manifest::parse(&whole.to_string()).map(|_| ()).map_err(|error| format!("{error:?}"))
         }
         Some(profile) if part.contains_key("inherits") => {

@@ -27,10 +27,10 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("fmp-plan", &["fmp-core"]),
     ("fmp-plan/exec", &["fmp-core", "fmp-plan"]),
     ("fmp-plan/sim", &["fmp-core", "fmp-exec", "fmp-plan"]),
-    ("fmp-pki", &["fmp-core"]),
-    ("fmp-s3", &["fmp-core"]),
-    ("fmp-host", &["fmp-core", "fmp-pki", "fmp-s3"]),
-    ("fmp-bundle", &["fmp-core"]),
+    ("fmp-providers/pki", &["fmp-core"]),
+    ("fmp-providers/s3", &["fmp-core"]),
+    ("fmp-providers/host", &["fmp-core", "fmp-pki", "fmp-s3"]),
+    ("fmp-providers/bundle", &["fmp-core"]),
     ("fmp-providers", &["fmp-bundle", "fmp-core", "fmp-exec", "fmp-pki", "fmp-plan", "fmp-sim"]),
 ];
 
@@ -85,16 +85,20 @@ const REAL_HOSTS: &str = "tests/real/hosts.rs";
 /// Uses of `sleep` that are allowed, because they are not fixed waits.
 const SLEEPS: &[Exception] = &[
     exception(
-        "fmp-bundle/src/retry.rs",
+        "fmp-providers/bundle/src/retry.rs",
         "sleep",
         "a server that fails for a moment does not say when it works again; the attempts are limited",
     ),
     exception(
-        "fmp-host/src/renew/mod.rs",
+        "fmp-providers/host/src/renew/mod.rs",
         "sleep",
         "the API is asked again until a request is approved or a server has restarted; with a time limit",
     ),
-    exception("fmp-s3/src/connection.rs", "sleep", "a storage does not say when it has less to do; with a time limit"),
+    exception(
+        "fmp-providers/s3/src/connection.rs",
+        "sleep",
+        "a storage does not say when it has less to do; with a time limit",
+    ),
     exception("fmp-providers/src/driver/drive.rs", "sleep", "the executor's own clock, which says when to wake it"),
     exception("fmp-providers/src/driver/tests.rs", "sleep", "steps that take a while, in time that is made up"),
     exception("fmp-providers/src/hosts/watch.rs", "sleep", "a wait that was cut off begins again; bounded"),

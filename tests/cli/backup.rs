@@ -1,7 +1,7 @@
 //! Tests that the latest backup in a bucket is found, and that a command which reads a backup leaves nothing decrypted, however it ends.
 
 #[allow(dead_code, reason = "the tests of fmp-s3 need more of it")]
-#[path = "../../fmp-s3/tests/server/mod.rs"]
+#[path = "../../fmp-providers/s3/tests/server/mod.rs"]
 mod server;
 
 use std::{

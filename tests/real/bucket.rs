@@ -2,7 +2,7 @@
 //! its mains.
 
 #[allow(dead_code, reason = "the tests of fmp-s3 need more of it")]
-#[path = "../../fmp-s3/tests/server/mod.rs"]
+#[path = "../../fmp-providers/s3/tests/server/mod.rs"]
 mod server;
 
 use std::{

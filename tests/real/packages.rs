@@ -99,7 +99,7 @@ impl Site {
     /// Resolves and downloads the packages. The lab's store keeps all other files of the bundle.
     fn new(lab: &Lab) -> Self {
         let (manifest, lock) = (lab.path_of("packages-manifest.toml"), lab.path_of("packages.lock"));
-        let text = fixture("../fmp-bundle/bundle.toml");
+        let text = fixture("../fmp-providers/bundle/bundle.toml");
         let from = text.find("[release.packages.debs]").expect("it is the last release");
         let only = text[from..].replace("systems = []", "systems = [\"debian-12\"]");
         fs::write(&manifest, only).expect("the folder can be written");

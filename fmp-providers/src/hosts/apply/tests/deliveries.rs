@@ -1,5 +1,5 @@
-//! Files of the bundle on their way to hosts. A shell script takes the place of `fmp-host`; `fmp-host/tests/` tests the program
-//! itself.
+//! Files of the bundle on their way to hosts. A shell script takes the place of `fmp-host`; `fmp-providers/host/tests/`
+//! tests the program itself.
 
 use std::io::Read as _;
 

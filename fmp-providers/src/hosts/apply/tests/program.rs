@@ -1,5 +1,5 @@
 //! Steps on hosts that have the program `fmp-host`. A test program with the exit status of `fmp_core::host_program::Exit` takes its
-//! place; `fmp-host/tests/` tests the program itself.
+//! place; `fmp-providers/host/tests/` tests the program itself.
 
 use std::time::Duration;
 

@@ -16,7 +16,7 @@ fn versions<const N: usize>(lock: &Lock, names: [&str; N]) -> [String; N] {
 #[test]
 fn the_bundle_of_each_version_of_kubernetes_fits_it() {
     for version in KubeVersion::KNOWN {
-        let file = include_str!("../../fixtures/local-7/cluster.toml").replace("1.29.15", version);
+        let file = include_str!("../../../fixtures/local-7/cluster.toml").replace("1.29.15", version);
         let spec = spec::parse("cluster.toml", &file, &Profiles::shipped()).unwrap();
         let lock = shipped_for(version).outline();
         let used = role::used(&spec, &lock).unwrap_or_else(|error| panic!("{version}: {error}"));

@@ -11,7 +11,7 @@ mod read;
 mod relay;
 mod renew;
 #[allow(dead_code, reason = "the tests of fmp-s3 need more of it")]
-#[path = "../../../fmp-s3/tests/server/mod.rs"]
+#[path = "../../../s3/tests/server/mod.rs"]
 mod server;
 mod unpack;
 

@@ -46,7 +46,7 @@ struct Played {
 impl Api {
     pub(crate) fn start(recording: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let recording = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../fixtures/api")).join(recording);
+        let recording = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../../fixtures/api")).join(recording);
         let mut lines = Vec::new();
         if env::var_os(RECORDS).is_none() {
             lines.extend(fs::read_to_string(&recording).unwrap().lines().rev().map(str::to_owned));

@@ -36,7 +36,7 @@ const PAUSE: &str = r#"
 "#;
 
 fn fixture(name: &str) -> PathBuf {
-    Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../fixtures/bundle")).join(name)
+    Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../fixtures/bundle")).join(name)
 }
 
 fn tools(go: &str) -> Tools {

@@ -20,7 +20,7 @@ const BUILD_LIMIT: Duration = Duration::from_mins(30);
 const PLATFORM: &str = "x86_64-unknown-linux-gnu";
 
 /// The folder of the sources, if they are on this computer.
-const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
 /// Returns the path of the program `name`.
 pub(super) fn make(name: &str) -> Result<PathBuf, SourceError> {
