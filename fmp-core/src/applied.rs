@@ -19,13 +19,13 @@ const HISTORY: &str = "history.json";
 /// The key in the object's data with the git commit from which the files were applied last.
 const COMMIT: &str = "commit";
 
-/// How many entries the history has at most.
+/// The largest number of entries in the history.
 const MAX_ENTRIES: usize = 20;
 
 /// The size in bytes of the largest record. Every plan reads the record, and the API refuses objects above 1 MiB.
 const MAX_BYTES: usize = 128 << 10;
 
-/// How many characters of a value people are shown.
+/// The largest number of characters of a value that messages show.
 const MAX_SHOWN: usize = 60;
 
 /// One successful `fmp apply`.
@@ -51,7 +51,7 @@ pub struct AppliedFile {
     /// The text of the `cluster.toml` that was applied last, without secrets. `None` if the text is too large for the
     /// record.
     pub text: Option<String>,
-    /// What was applied, the newest first.
+    /// The history of applied files, the newest first.
     pub history: Vec<Application>,
 }
 
@@ -76,7 +76,7 @@ pub struct Return {
     pub until: String,
 }
 
-/// A time of the record for people: `2026-01-31 12:00 UTC`.
+/// Formats a time of the record for messages: `2026-01-31 12:00 UTC`.
 pub fn time_in_words(time: &str) -> String {
     let parts = time.strip_suffix('Z').and_then(|time| time.split_once('T'));
     let words = |(date, clock): (&str, &str)| Some(format!("{date} {} UTC", clock.rsplit_once(':')?.0));
@@ -98,7 +98,7 @@ pub fn values(text: &str) -> Option<Tree> {
 }
 
 impl AppliedFile {
-    /// Reads the record from an observation. `None` if there is none, or if somebody has damaged it.
+    /// Reads the record from an observation. `None` if there is none, or if it is damaged.
     pub fn read(observed: &Observed) -> Option<Self> {
         let object = observed.api.known()?.objects.get(APPLIED)?.known()?;
         let data = object.fields.as_ref()?.live.get("data")?;
@@ -106,8 +106,8 @@ impl AppliedFile {
         Some(Self { text: data.get(TEXT).and_then(Tree::text).map(str::to_owned), history })
     }
 
-    /// The record after `text` was applied. `self` is the record before, or an empty one. `text` has no secrets. The field
-    /// `before` of `application` is filled in here.
+    /// Returns the record after `text` was applied. `self` is the previous record, or an empty one. `text` must contain no
+    /// secrets. This function fills in the field `before` of `application`.
     #[must_use]
     pub fn followed_by(self, text: &str, mut application: Application) -> Self {
         let patch = |earlier: &str| Some(merge_patch(&values(text)?, &values(earlier)?));
@@ -162,7 +162,7 @@ impl AppliedFile {
         Object::new("ConfigMap", "kube-system", name, manifest.lines())
     }
 
-    /// What each application changed, in the order of the history. `None` if the file before it is not known.
+    /// The values that each entry of the history changed, in the order of the history. `None` if the previous file is not known.
     pub fn changes(&self) -> Vec<Option<Vec<Difference>>> {
         let versions = self.versions();
         let pairs = versions.iter().zip(versions.iter().skip(1));
@@ -183,8 +183,8 @@ impl AppliedFile {
         differences(Some(last), Some(present)).into_iter().filter(Difference::is_lasting).filter_map(find).collect()
     }
 
-    /// The values of the file applied last, followed by those of earlier files as far as they are known. The second version
-    /// ended with the first entry of the history, and so on.
+    /// The values of the file applied last, followed by those of earlier files as far as they are known. Entry `n` of the history
+    /// replaced version `n + 1` by version `n`.
     fn versions(&self) -> Vec<Tree> {
         let last = self.text.as_deref().and_then(values);
         let mut versions: Vec<Tree> = last.into_iter().collect();
@@ -247,8 +247,8 @@ fn differences(from: Option<&Tree>, to: Option<&Tree>) -> Vec<Difference> {
 }
 
 impl Difference {
-    /// Whether the key says something about the cluster for longer than one change. Operators write the others for one change and remove
-    /// them afterwards, so their earlier values mean nothing.
+    /// Whether the key is a lasting setting. Operators write the other keys (`consent`, `retired`, `accept`) for one change and
+    /// remove them afterwards, so their earlier values don't matter.
     fn is_lasting(&self) -> bool {
         let key: Vec<&str> = self.key.iter().map(String::as_str).collect();
         !matches!(key[..], ["consent" | "retired", ..] | ["keys", _, "accept"])
@@ -278,7 +278,7 @@ mod tests {
         Application { time: time.to_owned(), user: "ana".to_owned(), host: "laptop".to_owned(), digest, before: None }
     }
 
-    /// The record after these files were applied, one after the other. Each application has its number as time.
+    /// The record after these files were applied in this order. The time of each entry is its number.
     fn applied(files: &[&str]) -> AppliedFile {
         let mut record = AppliedFile::default();
         for (at, text) in files.iter().enumerate() {

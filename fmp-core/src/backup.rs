@@ -1,8 +1,8 @@
 //! A backup: its name, the files in it, and their description.
 //!
-//! A backup is a tar archive that age has encrypted for one or more recipients. Its first file is [`DESCRIPTION`], which lists all
-//! others with their digests. So an archive that was cut, damaged or put together from two backups is recognised before anything
-//! of it is used.
+//! A backup is a tar archive that age has encrypted for one or more recipients. Its first file is [`DESCRIPTION`], which lists
+//! all others with their digests. So an archive that was truncated, damaged or put together from two backups is recognised before
+//! anything of it is used.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -44,10 +44,10 @@ pub struct Bucket {
     pub endpoint: String,
     /// The name of the bucket.
     pub name: String,
-    /// The beginning of all names in the bucket, such as `prod/`. Empty if the names stand for themselves.
+    /// The prefix of all object names in the bucket, such as `prod/`. Empty if the names have no prefix.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub prefix: String,
-    /// The region of the bucket. Storages without regions take any word.
+    /// The region of the bucket. Storage without regions accepts any value.
     pub region: String,
     /// Where requests name the bucket.
     pub addressing: Addressing,
@@ -99,10 +99,10 @@ impl Backup {
         format!("{}-{id}-{:010}{EXTENSION}", self.cluster, self.created)
     }
 
-    /// Returns the name of the file of this backup if it is one of the cluster's etcd with the number `etcd`.
+    /// Returns the file name of this backup. `etcd` is the number of the etcd from which the backup was made.
     ///
-    /// An etcd gets the next number when it takes the place of one whose data was lost, or when a backup is restored. Backups of
-    /// different etcds differ in the part of the name that has the cluster's id, so none pushes out those of another.
+    /// An etcd gets the next number when it takes the place of one whose data was lost, or when a backup is restored. The number
+    /// follows the cluster's id in the name. So new backups never cause the deletion of an earlier etcd's backups.
     pub fn file_name_of_etcd(&self, etcd: u32) -> String {
         let id: String = self.cluster_id.chars().take(SHORT_ID).collect();
         let name = self.file_name();
@@ -120,8 +120,8 @@ impl Backup {
         KeyNumber::all().filter(|number| kind.key(*number).private_path().is_some_and(has)).collect()
     }
 
-    /// Returns which of the files at `paths` on a main are missing in the backup, and whether the snapshot or the lock is. A backup
-    /// without one of them can't bring the cluster back.
+    /// Returns the parts that the backup lacks: files of a main among `paths`, the snapshot, or the lock. The cluster can't be
+    /// restored if any part is missing.
     pub fn missing<'a>(&self, paths: impl IntoIterator<Item = &'a str>) -> BTreeSet<String> {
         let needed = paths.into_iter().map(Self::name_of_host_file);
         let needed = needed.chain([SNAPSHOT.to_owned(), LOCK.to_owned()]);

@@ -1,9 +1,9 @@
 //! Decides whether a disk may be formatted.
 //!
-//! FMP writes to a disk only if the disk is empty, or if an earlier run began to set it up and was cut off. FMP never
-//! wipes a disk, and a disk that can't be read does not count as empty. The planner, the simulator and the program
-//! [`fmp-host`](crate::host_program) on hosts all ask this module, so they always agree. The module has all reasons for
-//! a refusal and their words.
+//! FMP writes to a disk only if the disk is empty, or if an earlier run began to set it up and was interrupted. FMP never wipes a
+//! disk, and a disk that can't be read does not count as empty. The planner, the simulator and the program
+//! [`fmp-host`](crate::host_program) on hosts all ask this module, so they always agree. The module has all reasons for a refusal
+//! and their words.
 
 use std::{collections::BTreeSet, fmt, str::FromStr as _};
 
@@ -83,8 +83,8 @@ pub enum Refused {
 impl fmt::Display for Refused {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const WIPE: &str = "if nothing on it is needed, empty it by hand (`wipefs --all`, then `blkdiscard --zeroout`)";
-        // The ledger on the host names the disk of its volume even after the node has left. Only a new system on the
-        // host ends that.
+        // The host's ledger names the disk of its volume even after the node has left. Only reinstalling the operating system
+        // removes this entry.
         const ANEW: &str = "retire the node and let it join again with its system installed anew";
         match self {
             Self::Missing => f.write_str("there is no such disk: attach it, or name another one"),
@@ -168,8 +168,8 @@ pub fn device_problem(disk: &DiskSeen) -> Option<Refused> {
     first.or_else(mounted).or_else(identity).or_else(twins)
 }
 
-/// Refuses a disk that holds anything except what `begun` was to write. Interrupted work may have left data without a
-/// signature, so only an untouched disk has to be blank.
+/// Refuses a disk with any signature except the one that `begun` was about to write. The disk has to be blank only if `begun` is
+/// `None`, because interrupted work may have left data without a signature.
 pub fn content_problem(disk: &DiskSeen, begun: Option<Begun<'_>>) -> Option<Refused> {
     let is_begun = |found: &str| begun.is_some_and(|begun| disk.uuid == begun.id && found == begun.kind);
     let unexpected: BTreeSet<String> = disk.signatures.iter().filter(|found| !is_begun(found)).cloned().collect();
@@ -186,8 +186,7 @@ fn is_zero(identity: &str) -> bool {
     !id.is_empty() && id.bytes().all(|c| c == b'0')
 }
 
-/// Reads the facts about one disk in the form in which a host tells them: a word and its value. Returns `None` if there
-/// is no such disk.
+/// Reads the facts about one disk as a host reports them: pairs of a name and a value. Returns `None` if there is no such disk.
 ///
 /// # Errors
 /// The value that can't be read.

@@ -1,8 +1,8 @@
 //! The command line of `fmp-host`, the program that FMP runs on its hosts: its version, its exit status and its answers.
 //!
-//! The program is a part of the bundle, so a host may have an older or a newer one than this FMP. Commands, arguments
-//! and fields of answers are only ever added. Each addition raises [`VERSION`], and FMP does without it on hosts whose
-//! program is older.
+//! The program is a part of the bundle, so a host may have an older or a newer one than this FMP. Commands, arguments and fields
+//! of answers are only ever added. Each addition raises [`VERSION`], and FMP does not use the addition on hosts whose program is
+//! older.
 
 pub mod backup;
 pub mod read;
@@ -37,7 +37,7 @@ pub const RELAY_PORT: u16 = 7445;
 /// The name in the certificate of a run, by which hosts recognise each other.
 pub const RELAY_NAME: &str = "fmp-relay";
 
-/// The beginning of the name of the folder with the files that a host gives to others. The name ends with the number of the process
+/// The beginning of the name of the folder with the files that a host gives to others. The name ends with the id of the process
 /// that serves them.
 pub const SHARED: &str = ".fmp-tmp-shared-";
 
@@ -67,7 +67,7 @@ pub enum Exit {
 pub struct Problem {
     /// The kind of the problem.
     pub error: ProblemKind,
-    /// What happened, for people.
+    /// A description of the problem for the user.
     pub message: String,
     /// The fields that other managers own, each with the name of its manager. Only with [`ProblemKind::Conflict`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

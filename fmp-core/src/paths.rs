@@ -48,7 +48,7 @@ pub fn noted_etcd(key: &str) -> Option<u32> {
 /// The address at which etcd serves its metrics on each main node: a loopback address, without TLS.
 pub const ETCD_METRICS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 2381);
 
-/// The loopback port at which the load balancer of a main node tells whether it reaches a ready API server.
+/// The loopback port at which the load balancer of a main node reports whether it reaches a ready API server.
 pub const READY_PORT: u16 = 7444;
 
 /// The file with the machine id that the host had when it joined the cluster.
@@ -328,8 +328,7 @@ pub fn store_path(digest: &Digest, name: &str) -> String {
     format!("{STORE}/{}/{name}", digest.short())
 }
 
-/// The path of a program of Kubernetes. The path contains the version, so the path of a running program tells which
-/// version runs.
+/// The path of a program of Kubernetes. The path contains the version, so the path of a running program shows which version runs.
 pub fn kubernetes_path(digest: &Digest, version: KubeVersion, name: &str) -> String {
     format!("{STORE}/{version}-{}/{name}", digest.short())
 }

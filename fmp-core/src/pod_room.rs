@@ -14,11 +14,11 @@ const RESERVES: [&str; 2] = ["systemReserved", "kubeReserved"];
 /// The fields that limit the number of pods.
 const LIMITS: [&str; 2] = ["maxPods", "podsPerCore"];
 
-/// The eviction signals whose threshold pods can't use either.
+/// The eviction signals whose thresholds also reduce the resources for pods.
 const SIGNALS: [&str; 2] = ["memory.available", "nodefs.available"];
 
-/// Whether a kubelet with the configuration `after` leaves less room to pods than with `before`. The texts are YAML. One that can't be
-/// read may have left more room.
+/// Whether a kubelet with the configuration `after` leaves less room to pods than with `before`. The texts are YAML. If one of
+/// them can't be parsed, the answer is yes, to be safe.
 pub fn is_less(before: &str, after: &str) -> bool {
     let (Ok(before), Ok(after)) = (manifest::single_document(before), manifest::single_document(after)) else {
         return true;
@@ -49,7 +49,8 @@ fn all_reserved(config: &Tree) -> impl Iterator<Item = (String, f64)> {
     tables.flat_map(BTreeMap::keys).map(|resource| (resource.clone(), reserved(config, resource)))
 }
 
-/// Whether an eviction threshold keeps more from pods than another one. A part of the host can't be compared with an amount.
+/// Whether the eviction threshold `threshold` leaves less to pods than `other`. A percentage can't be compared with an amount, so
+/// in this case any threshold above 0 counts as higher.
 fn is_higher(threshold: &str, other: &str) -> bool {
     let value = |text: &str| match text.strip_suffix('%') {
         Some(percent) => (true, percent.parse().unwrap_or_default()),

@@ -28,7 +28,7 @@ const ALWAYS: &[(RangeInclusive<u16>, &str)] = &[
 pub(crate) fn on_nodes(spec: &Spec) -> Vec<(RangeInclusive<u16>, &'static str)> {
     let one = |port: u16, purpose| (port..=port, purpose);
     let mut ports = ALWAYS.to_vec();
-    // Elsewhere, the port for SSH can be that of a gateway, and not of the node.
+    // If the SSH host is not the node's address, the SSH port may belong to a gateway and not to the node.
     let direct = spec.nodes.values().filter(|node| node.ssh.host == node.address.to_string());
     ports.extend(direct.map(|node| one(node.ssh.port, "SSH")));
     ports.extend(spec.api_entrance.shared().map(|shared| one(shared.port, "the API's entrance")));

@@ -69,8 +69,8 @@ pub enum Due {
     Now,
 }
 
-/// Whether a certificate of `node` has to be renewed that is valid for `left_s` seconds more. New certificates are valid
-/// for `lifetime_s` seconds.
+/// Whether a certificate of `node` has to be renewed. It is valid for `left_s` more seconds. New certificates are valid for
+/// `lifetime_s` seconds.
 ///
 /// Certificates are renewed when between a third and a quarter of their validity is left. Nodes that joined on the same day
 /// begin on different days. A certificate that is valid for longer than a new one was issued by a clock that was ahead.

@@ -1,5 +1,5 @@
-//! Shortens what is shown of problems. A person can repeat one mistake in the tables of a thousand nodes, and a program can
-//! write a whole file into one line.
+//! Limits the number and length of the problems that are shown. A user can repeat one mistake in the tables of a thousand nodes,
+//! and a program can write a whole file into one line.
 
 use std::{collections::BTreeMap, fmt::Display};
 
@@ -64,7 +64,7 @@ impl Shortened {
         Self { shown, omitted: long.map(omitted).collect() }
     }
 
-    /// What is shown of `problems`, the list for which this value was made.
+    /// The entries to show for `problems`, the list for which this value was made.
     pub(crate) fn diagnostics<'a, P: Diagnostic>(
         &'a self,
         problems: &'a [P],

@@ -62,7 +62,7 @@ struct CheckedHost<'a> {
     ingress: &'static [u16],
     /// How FMP uses the disks of work nodes. `None` if it uses no disks.
     storage: Option<&'a Storage>,
-    /// The needs for which FMP installs packages on this host.
+    /// The kinds of packages (needs) that FMP installs on this host.
     installed: &'a BTreeSet<Need>,
     facts: &'a HostFacts,
 }

@@ -1,5 +1,5 @@
-//! Reports settings that programs accept and that harm the cluster: ports of Services that the cluster itself uses, names of nodes
-//! that are names of its servers, and people who log in under names of its programs.
+//! Reports settings that programs accept but that harm the cluster. These are node ports that the cluster itself uses, nodes that
+//! have the name of a server, and OIDC users who can get the name of a cluster program.
 //!
 //! A new cluster or node with such an error is not installed. In a running cluster the doctor reports it.
 
@@ -55,7 +55,8 @@ fn groups(spec: &Spec) -> Option<(String, &'static str)> {
     ))
 }
 
-/// Reports that the identity provider can give people the names of the cluster's programs. An address of e-mail is no such name.
+/// Reports that the identity provider can give people the names of the cluster's programs. An e-mail address can't be such a
+/// name.
 fn users(spec: &Spec) -> Option<(String, &'static str)> {
     let flag = |name| spec.apiserver.flags.get(name).map(String::as_str);
     let prefix = flag("oidc-username-prefix")?;

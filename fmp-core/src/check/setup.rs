@@ -75,7 +75,8 @@ fn earlier_bridge(spec: &Spec, host: &Host, health: &HostHealth) -> Found {
     Some(("pod-bridge", Severity::Error, message, format!("`ip link delete {BRIDGE}`")))
 }
 
-/// Reports that pods would get a DNS server on the loopback interface, which is their own and not the host's.
+/// Reports that pods would get a DNS server on the loopback interface. Pods have their own loopback interface, so they can't
+/// reach this server.
 fn dns_servers(spec: &Spec, setup: &HostSetup) -> Found {
     let is_local = |server: &&String| server.starts_with("127.") || *server == "::1";
     let server = setup.dns_servers.iter().find(is_local)?;

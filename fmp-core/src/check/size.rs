@@ -62,7 +62,7 @@ pub(super) fn reserved(host: &CheckedHost<'_>) -> Vec<Finding> {
     host.error(format!("the kubelet reserves {text}, so nothing is left for pods"), fix)
 }
 
-/// What the kubelet's configuration will reserve.
+/// The kubelet's configuration with the reserved resources. If the user sets no `systemReserved`, the profile's value applies.
 fn reserves_of_kubelet(host: &CheckedHost<'_>) -> Tree {
     let mut fields = host.node.kubelet.clone();
     fields.entry("systemReserved".to_owned()).or_insert_with(|| {

@@ -1,5 +1,5 @@
-//! What FMP tries out on new hosts before the first step, because no question to a single host shows it: whether the
-//! hosts reach each other, and whether they run programs that FMP uploads.
+//! Trials: tests that FMP runs on new hosts before the first step. They show whether the hosts reach each other, and whether they
+//! can run programs that FMP uploads. An observation of a single host can't show this.
 //!
 //! [`trials`] chooses the trials, and [`Trials::findings`] turns their results into findings. Providers carry them out.
 
@@ -72,7 +72,7 @@ pub struct Connection {
     pub port: Port,
 }
 
-/// What to try out. Nothing of a trial stays on a host.
+/// The trials to run. They leave nothing on a host.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Trials {
     /// The hosts that have to run an uploaded program.

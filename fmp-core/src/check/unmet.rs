@@ -1,5 +1,5 @@
-//! Reports manifests that need something which neither the components nor other manifests bring: claims of volumes without a
-//! `StorageClass`, and Ingresses without an ingress controller. Their pods never start, or nobody reaches them.
+//! Reports manifests that need something which no component and no other manifest provides: volume claims without a
+//! `StorageClass`, and Ingresses without an ingress controller. Their pods never start, or clients can't reach them.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,8 @@ const LOCAL_PATH: &str = "local-path";
 /// The largest number of objects that a finding names.
 const MAX_NAMED_OBJECTS: usize = 3;
 
-/// Returns the needs that nothing meets. They are warnings, because a program that FMP does not know may meet them.
+/// Returns a finding for each need that is not met. The findings are warnings, because a program that FMP does not know may meet
+/// the need.
 pub(super) fn needs(spec: &Spec) -> Vec<Finding> {
     let own = spec.components.manifests.values().flat_map(|bundled| bundled.objects.iter().cloned());
     let all = own.chain(spec.platform.iter().flat_map(Platform::objects));
@@ -30,7 +31,7 @@ pub(super) fn needs(spec: &Spec) -> Vec<Finding> {
 }
 
 fn claims(spec: &Spec, objects: &[(Object, Tree)]) -> Option<Finding> {
-    // By name, with whether the class is the default.
+    // The names of all storage classes, each with whether it is the default class.
     let mut classes: BTreeMap<&str, bool> =
         objects.iter().filter(|(object, _)| object.kind() == "StorageClass").map(class).collect();
     match spec.components.volumes {
@@ -38,7 +39,7 @@ fn claims(spec: &Spec, objects: &[(Object, Tree)]) -> Option<Finding> {
         Volumes::None => {}
     }
     let is_met = |class: Option<&str>| match class {
-        // The empty name stands for a volume that a person creates.
+        // An empty class name asks for a volume that the user creates by hand.
         Some("") => true,
         Some(class) => classes.contains_key(class),
         None => classes.values().any(|is_default| *is_default),

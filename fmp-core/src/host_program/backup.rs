@@ -71,8 +71,8 @@ pub struct StorageSettings {
     pub keys: String,
 }
 
-/// What the program notes about its last run: when it began, and how it ended. If it is still running or was interrupted, there
-/// is neither a backup nor a problem.
+/// The status of the program's last run: when it began, and how it ended. If the program is still running or was interrupted, the
+/// status has neither a backup nor a problem.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupNote {
     /// When the run began, in seconds since 1970.
@@ -88,7 +88,7 @@ pub struct BackupNote {
     pub stored: Option<StorageNote>,
 }
 
-/// What the program notes about backups in a bucket.
+/// The status of the backups in a bucket.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StorageNote {
     /// When this main made the newest backup that it has stored there, in seconds since 1970.
@@ -114,8 +114,9 @@ pub struct MadeBackup {
     pub keys: u64,
 }
 
-/// Returns what the name of a backup's file tells: the beginning of the cluster's id, with the number of its etcd unless that is the
-/// first, and when the backup was made, in seconds since 1970. `None` if no backup of a cluster with the name `cluster` has this name.
+/// Parses the file name of a backup into an id and a time in seconds since 1970. The id is the beginning of the cluster's id.
+/// From the cluster's second etcd on, the etcd's number follows. Returns `None` if the file is not a backup of a cluster called
+/// `cluster`.
 pub fn id_and_time_of_backup<'a>(cluster: &str, file_name: &'a str) -> Option<(&'a str, u64)> {
     let rest = file_name.strip_prefix(cluster)?.strip_prefix('-')?.strip_suffix(EXTENSION)?;
     let (id, time) = rest.split_once('-')?;

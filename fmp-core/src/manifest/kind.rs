@@ -89,9 +89,10 @@ pub(super) fn own_kinds(api_version: &str) -> impl Iterator<Item = &'static str>
     KUBERNETES_KINDS.iter().filter(move |(own, ..)| *own == group).map(|(_, kind, _)| *kind)
 }
 
-/// Whether objects in the group of `api_version` may have names with any characters. Roles may, and so may disruption
-/// budgets, of which the API [checks only the `spec`](https://github.com/kubernetes/kubernetes/blob/v1.29.15/pkg/apis/policy/validation/validation.go).
-/// For groups that Kubernetes itself does not have, it is not known.
+/// Whether objects in the group of `api_version` may have names with any characters. Roles may, and so may disruption budgets, of
+/// which the API
+/// [checks only the `spec`](https://github.com/kubernetes/kubernetes/blob/v1.29.15/pkg/apis/policy/validation/validation.go). FMP
+/// does not know the rules of custom API groups.
 pub(super) fn is_named_freely(api_version: &str) -> bool {
     let group = group(api_version);
     ["policy", "rbac.authorization.k8s.io"].contains(&group) || own_kinds(api_version).next().is_none()

@@ -141,7 +141,7 @@ pub fn parse_with_empty<'f>(files: &'f [ManifestFile]) -> Result<(Vec<Object>, V
         }
     });
     if !bad.is_empty() {
-        // The label is the same for all problems of one kind.
+        // Problems are grouped by their label, which is the same for all problems of one kind.
         let shortened = Shortened::new(&bad, |bad| bad.fault.label.clone());
         return Err(BadManifests { list: bad, shortened });
     }

@@ -16,7 +16,7 @@ use crate::{Secret, paths::INVENTORY, text};
 pub struct Unread {
     /// The files in folders of manifests that FMP does not read or that contain no object, by path.
     files: BTreeMap<String, Unused>,
-    /// What a person has to do first if newer files were applied before.
+    /// If newer files were applied before: the action that the user has to take before FMP deletes objects.
     newer: Option<String>,
 }
 
@@ -48,13 +48,14 @@ impl Unread {
         self
     }
 
-    /// Keeps all objects, because newer files were applied that may define them. `until` says what a person has to do first.
+    /// Protects all objects from deletion, because newer files were applied that may define them. `until` says what the user has
+    /// to do first.
     #[must_use]
     pub fn until_newer(self, until: String) -> Self {
         Self { newer: Some(until), ..self }
     }
 
-    /// What a person has to do before FMP deletes an object without a consent that names it.
+    /// If newer files were applied: the action that the user has to take before FMP deletes an object that no consent names.
     pub fn newer(&self) -> Option<&str> {
         self.newer.as_deref()
     }

@@ -204,7 +204,7 @@ impl<'a> Reader<'a> {
 
     /// A whole number. A number that begins with a zero is refused: `0400` is 256 in YAML 1.1 and 400 in YAML 1.2.
     fn whole_number(&self, value: i64, node: &MarkedYaml<'_>) -> Result<Tree, Fault> {
-        // A number without a zero before it is as long as it is written.
+        // If the written number has the length of its plain form, it has no leading zero.
         if node.span.len() == value.to_string().len() {
             return Ok(Tree::Whole(value));
         }
@@ -241,7 +241,7 @@ impl<'a> Reader<'a> {
 
     /// A text. A text without quotation marks is refused if it is true or false in YAML 1.1.
     fn text(&self, text: &str, node: &MarkedYaml<'_>) -> Result<Tree, Fault> {
-        // Most texts are no such word. This check comes first, because it is quick.
+        // Most strings are not ambiguous. This check comes first, because it is quick.
         if !AMBIGUOUS_WORDS.iter().any(|word| word.eq_ignore_ascii_case(text)) {
             return Ok(Tree::Text(text.to_owned()));
         }

@@ -20,7 +20,7 @@ pub struct Etcd {
     pub members: BTreeMap<String, EtcdMember>,
 }
 
-/// Follows the name of an alarm whose member is no longer in etcd.
+/// The suffix of an alarm whose member is no longer in etcd.
 pub const OF_REMOVED_MEMBER: &str = " of a removed member";
 
 /// One etcd member, as etcd describes it.
@@ -37,8 +37,8 @@ pub struct EtcdMember {
     pub started: bool,
     /// Whether the member answers: a voter by a linearizable read, a learner by its status. An alarm does not matter.
     pub healthy: Fact<bool>,
-    /// The member's alarms: `NOSPACE` and `CORRUPT`. An alarm outlives the member that raised it. The leader then has it, with
-    /// [`OF_REMOVED_MEMBER`] at its end.
+    /// The member's alarms: `NOSPACE` and `CORRUPT`. An alarm remains after its member was removed. It is then listed for the
+    /// leader, with the suffix [`OF_REMOVED_MEMBER`].
     pub alarms: BTreeSet<String>,
     /// The number of Raft entries by which the member is behind the leader. A plan stays valid when this value changes.
     pub lag: Option<u64>,

@@ -1,7 +1,7 @@
 //! The authorities by which extensions of the API, such as metrics-server, recognise their clients.
 //!
-//! API servers publish the authorities that they trust in the `ConfigMap` `extension-apiserver-authentication`. They only ever add
-//! some, so an authority stays there after its replacement. An observation has this fact among the objects of the API, at
+//! API servers publish the authorities that they trust in the `ConfigMap` `extension-apiserver-authentication`. They never remove
+//! an authority, so it stays there after it was replaced. An observation has this fact among the objects of the API, at
 //! [`EXTENSION_TRUST`].
 
 use std::collections::BTreeSet;
@@ -25,7 +25,7 @@ impl ExtensionTrust {
         ObjectSeen::of_answer(self.published.iter().map(String::as_str).collect::<Vec<_>>().join(" "), self)
     }
 
-    /// What an observation says. It is absent if FMP did not ask, or if there is no API.
+    /// Reads this fact from an observation. It is absent if FMP did not ask, or if there is no API.
     pub fn of(observed: &Observed) -> Fact<Self> {
         answer_at(observed, EXTENSION_TRUST)
     }

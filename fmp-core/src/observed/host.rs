@@ -212,8 +212,7 @@ impl Host {
         self.units.iter().filter(|(unit, _)| self.ledger.contains_key(&key::unit(unit)))
     }
 
-    /// The number of the newest etcd that ran in this cluster, as far as this host has recorded it. The first etcd is
-    /// recorded only on hosts that have no other sign of it.
+    /// The highest etcd number in this host's ledger. The first etcd is recorded only on hosts that show no other sign of it.
     pub fn noted_etcd(&self) -> Option<u32> {
         self.ledger.keys().filter_map(|key| noted_etcd(key)).max()
     }
@@ -223,7 +222,8 @@ impl Host {
         self.ledger.keys().filter_map(|entry| key::shared_value(entry))
     }
 
-    /// The certificates in the file at `path`, in their order. FMP knows several only of a file with trusted authorities.
+    /// The certificates in the file at `path`, in their order. Only for a file with trusted authorities does FMP read more than
+    /// the first one.
     pub fn certificates_in(&self, path: &str) -> Fact<Vec<&Certificate>> {
         let further = (2..).map_while(|at| self.certificates.get(&place_of_certificate(path, at))?.known());
         match self.certificates.get(path) {

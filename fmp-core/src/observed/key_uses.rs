@@ -1,4 +1,4 @@
-//! What still needs each key: the Secrets that it has encrypted, or the tokens that it has signed.
+//! The Secrets that each key has encrypted and the tokens that it has signed. They show whether a key is still needed.
 //!
 //! An observation has these facts among the objects of the API, at [`STORED_SECRETS`] and [`STORED_TOKENS`].
 //!
@@ -18,7 +18,7 @@ use crate::resource::KeyNumber;
 pub struct KeyUses {
     /// The numbers of Secrets, by the key that they need.
     pub by_key: BTreeMap<KeyNumber, u64>,
-    /// The number of Secrets that need a key which FMP did not create, or none.
+    /// The number of Secrets that use no key, or a key that FMP did not create.
     pub others: u64,
     /// For some keys, the name of one of these Secrets: `namespace/name`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -31,15 +31,15 @@ impl KeyUses {
         self.others == 0 && self.by_key.keys().all(|other| *other == key)
     }
 
-    /// The entry for an observation. Its value says which keys there are, and not for how many Secrets: a plan stays valid when a
-    /// Secret is created.
+    /// The entry for an observation. Its value lists the keys without the numbers of Secrets, so a plan stays valid when a Secret
+    /// is created.
     pub fn to_object(&self) -> ObjectSeen {
         let numbers = self.by_key.keys().map(ToString::to_string);
         let words: Vec<String> = numbers.chain((self.others > 0).then(|| "others".to_owned())).collect();
         ObjectSeen::of_answer(words.join(" "), self)
     }
 
-    /// What an observation has at `entry`. It is absent if FMP did not ask, or if there is no API.
+    /// Reads the fact at `entry` from an observation. It is absent if FMP did not ask, or if there is no API.
     pub fn of(observed: &Observed, entry: &str) -> Fact<Self> {
         answer_at(observed, entry)
     }

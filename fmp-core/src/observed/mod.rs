@@ -119,8 +119,8 @@ pub struct Machine {
     pub kind: Option<MachineKind>,
 }
 
-/// The smallest epoch that can't be real, because no cluster has had so many runs. Such a number comes from a damaged
-/// file. Shells on hosts can still calculate with larger numbers.
+/// Epochs from this number on are ignored as damaged, because no cluster has had so many runs. The number is small enough for
+/// shell arithmetic on hosts.
 const IMPLAUSIBLE_EPOCH: u64 = 1 << 40;
 
 impl Observed {

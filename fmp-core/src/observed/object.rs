@@ -38,8 +38,8 @@ impl ObjectSeen {
         Self { digest: digest.into(), fields: None }
     }
 
-    /// An entry for an answer that FMP has found out itself, since the API has no such object. The entry's value is `value` alone, so
-    /// that a plan stays valid while other parts of the answer change.
+    /// Stores a fact that FMP has computed as if it were an object of the API. Plans compare only `value`, so a plan stays valid
+    /// while other parts of `answer` change.
     pub(super) fn of_answer(value: String, answer: &impl Serialize) -> Self {
         let json = serde_json::to_string(answer).expect("numbers and texts are valid JSON");
         let fields = FieldsSeen {
@@ -50,7 +50,7 @@ impl ObjectSeen {
         Self { digest: value, fields: Some(fields) }
     }
 
-    /// The answer in an entry that FMP wrote for an answer that it found out itself.
+    /// The fact in an entry that FMP has computed. Such an entry is not a real object of the API.
     pub fn answer<T: DeserializeOwned>(&self) -> Option<T> {
         serde_json::from_str(&self.fields.as_ref()?.live.line()).ok()
     }

@@ -32,7 +32,7 @@ impl PodTrust {
         ObjectSeen::of_answer(words.join(" "), self)
     }
 
-    /// What an observation says. It is absent if FMP did not ask, or if there is no API.
+    /// Reads this fact from an observation. It is absent if FMP did not ask, or if there is no API.
     pub fn of(observed: &Observed) -> Fact<Self> {
         answer_at(observed, POD_TRUST)
     }

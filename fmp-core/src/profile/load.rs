@@ -242,7 +242,7 @@ fn line_number(text: &str, error: &toml::de::Error) -> usize {
     1 + text[..start.min(text.len())].matches('\n').count()
 }
 
-/// A sentence about a character in the wrong line that only looks like the right one, or nothing.
+/// A hint for the error message if the line with the error has a lookalike character. Empty otherwise.
 fn lookalike_at(text: &str, error: &toml::de::Error) -> String {
     let line = text::lines_at(text, error.span().unwrap_or(text.len()..text.len()));
     text::lookalike_in_syntax(line).map_or_else(String::new, |found| format!(": {found}"))

@@ -85,7 +85,7 @@ pub fn full_reference(reference: &str) -> String {
     let folder = if domain == DOCKER_HUB && !path.contains('/') { "library/" } else { "" };
     let (name, digest) = path.split_once('@').map_or((path, None), |(name, digest)| (name, Some(digest)));
     match (name.split_once(':'), digest) {
-        // The digest decides, so a tag beside it is dropped.
+        // The digest identifies the image, so a tag beside it is dropped.
         (tagged, Some(digest)) => format!("{domain}/{folder}{}@{digest}", tagged.map_or(name, |(name, _)| name)),
         (Some(_), None) => format!("{domain}/{folder}{name}"),
         (None, None) => format!("{domain}/{folder}{name}:latest"),

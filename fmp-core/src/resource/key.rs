@@ -12,7 +12,7 @@ use super::{Authority, Holding};
 /// The number of keys of a kind that can come after the first one.
 pub(super) const LATER_KEYS: usize = KeyNumber::MOST as usize - 1;
 
-/// A text for each later key of a kind, with the key's number in it.
+/// Makes an array with one string for each later key of a kind: `$before`, the key's number, and `$after`.
 macro_rules! numbered {
     ($before:literal, $after:literal) => {
         numbered!(@ $before, $after, 2 3 4 5 6 7 8 9
@@ -226,7 +226,7 @@ impl LaterKey {
         Self::try_from(AnyKey { kind, number }).ok().filter(|key| key.to_string() == name)
     }
 
-    /// The text for this key among those that `numbered` makes.
+    /// This key's string in an array that `numbered!` has made.
     pub(super) const fn among(self, texts: &[&'static str; LATER_KEYS]) -> &'static str {
         texts[self.number.0 as usize - 2]
     }

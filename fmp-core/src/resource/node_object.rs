@@ -1,4 +1,4 @@
-//! Node objects: the fields of them that FMP manages.
+//! The fields of Node objects that FMP manages.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,8 +31,8 @@ pub fn taint_place(taint: &str) -> Option<(&str, &str)> {
     Some((rest.split_once('=').map_or(rest, |(key, _)| key), effect))
 }
 
-/// The label by which FMP recognises a taint that it has set. The API does not tell who set a taint, but it does for
-/// labels. For `example.org/gpu=a:NoSchedule` the label is `example.org.noschedule.taint.fmp.io/gpu`.
+/// The label by which FMP recognises a taint that it has set. The API records the owner of each label, but not of each taint. For
+/// `example.org/gpu=a:NoSchedule` the label is `example.org.noschedule.taint.fmp.io/gpu`.
 pub fn label_of_taint(taint: &str) -> Option<String> {
     let (key, effect) = taint_place(taint)?;
     let (domain, name) =

@@ -14,7 +14,7 @@ const CONFIG: &str = "/etc/kubernetes/admission.yaml";
 /// The plug-ins that Kubernetes does not enable by itself.
 ///
 /// - `NodeRestriction`: a node changes only its own Node object and its own pods.
-/// - `OwnerReferencesPermissionEnforcement`: who adds an owner to an existing object must be allowed to delete the
+/// - `OwnerReferencesPermissionEnforcement`: a client that adds an owner to an existing object needs the right to delete the
 ///   object. Otherwise a node can have its own Node object deleted (CVE-2025-5187).
 /// - `EventRateLimit`: limits the number of events in a namespace.
 const PLUGINS: &str = "NodeRestriction,OwnerReferencesPermissionEnforcement,EventRateLimit";
@@ -52,8 +52,8 @@ pub(super) fn flags(spec: &Spec) -> Vec<String> {
     flags
 }
 
-/// The configuration of the plug-ins. What the user has decided for a plug-in replaces FMP's part about it. JSON is valid
-/// YAML.
+/// The configuration of the plug-ins. The user's configuration of a plug-in replaces FMP's configuration of this plug-in. JSON is
+/// valid YAML.
 fn config(spec: &Spec) -> Option<String> {
     let own = include_str!("data/admission.yaml");
     let users = &spec.apiserver.plugin_settings;

@@ -221,7 +221,7 @@ fn backends(common: &Common<'_>, pairs: &Pairs, encryption: &Encryption) -> Vec<
     ]
 }
 
-/// The flags that the user has decided.
+/// The flags that the user has set.
 fn of_user(apiserver: &Apiserver) -> Vec<String> {
     let authority = apiserver.oidc_authority.as_ref().map(|_| format!("--oidc-ca-file={OIDC_AUTHORITY}"));
     let flags = apiserver.flags.iter().map(|(name, value)| quoted(&format!("--{name}={value}")));

@@ -23,8 +23,8 @@ use crate::{
 const SERVICE: &str = unit::BACKUP;
 const TIMER: &str = unit::BACKUP_TIMER;
 
-/// Where each main begins within the time between two backups, in eighths of this time, by its place among the mains. So the
-/// mains never begin together, and a new main does not change the times of those before it.
+/// The offset of each main's backups within the backup interval, in eighths of the interval. The index is the main's position
+/// among the mains. So mains begin at different times, and a new main does not change the times of those before it.
 const BEGINNINGS: [u32; 8] = [0, 4, 2, 6, 1, 5, 3, 7];
 
 /// Adds the timer, and everything that its service needs, to the recipe of main nodes.
@@ -90,7 +90,7 @@ fn settings(common: &Common<'_>, node: &ThisNode<'_>) -> String {
 /// If the service is killed, it can't remove the files that are not encrypted yet, so systemd does that.
 fn service_text(common: &Common<'_>, backups: &Backups) -> String {
     let (program, directory) = (common.programs.path(host_program::NAME), &backups.directory);
-    // Only the storage may be on the other side of the proxy.
+    // The proxy is needed only to reach the bucket.
     let proxy = backups.storage.iter().flat_map(|_| common.spec.proxy_environment());
     let proxy: String = proxy.map(|(name, value)| format!("Environment={name}={value}\n")).collect();
     format!(

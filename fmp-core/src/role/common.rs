@@ -15,7 +15,7 @@ use crate::{
     spec::Spec,
 };
 
-/// Why writing into a text, which has no disk that could be full, is expected to succeed.
+/// The message for `expect` after a write to a `String`, which can't fail.
 pub(super) const STRING_WRITE_ERROR: &str = "writing to a String can't fail";
 
 /// The data that all nodes of a cluster have in common.

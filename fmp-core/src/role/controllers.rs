@@ -72,7 +72,8 @@ pub(super) fn add(recipe: &mut Recipe<'_>, common: &Common<'_>) {
         let is_read_already = |path: &&str| *path == common.trusted(Authority::Cluster);
         inputs
             .extend([signer.certificate(), signer.key()].into_iter().filter(|path| !is_read_already(path)).map(reread));
-        // More ended pods than these are deleted, the oldest first. The default of 12500 fills etcd with them.
+        // The controller manager keeps this many terminated pods, and deletes the oldest ones first. With the default of 12500
+        // they fill etcd.
         flags.push("--terminated-pod-gc-threshold=1000".to_owned());
     }
     CONTROLLER_MANAGER.add(recipe, common, flags, inputs);

@@ -14,7 +14,7 @@ pub enum LowerError {
     /// Hosts should get packages of the operating system from the bundle, but the bundle has none.
     #[error("the bundle has no packages of operating systems, and hosts need {need} from it")]
     Packages {
-        /// What hosts need a package for.
+        /// The purpose for which hosts need the package.
         need: Need,
     },
     /// The bundle contains another version of Kubernetes than `cluster.toml` names.

@@ -166,7 +166,7 @@ fn content(resource: &Resource) -> Option<Digest> {
     }
 }
 
-/// The properties of a node that decide about its recipe. Nodes with equal properties have the same recipe.
+/// The properties of a node that determine its recipe. Nodes with equal properties have the same recipe.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct NodeKind {
     machine: MachineKind,

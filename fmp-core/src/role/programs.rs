@@ -130,8 +130,8 @@ impl Programs {
         self.artifacts.iter().filter(move |(name, _)| is_needed(name)).map(|(_, artifact)| artifact)
     }
 
-    /// Adds an order: the part `dependent` comes after the program `fmp-host`, if the bundle has it. Steps for this part or
-    /// after it use the program.
+    /// Makes the part `dependent` come after the program `fmp-host`, if the bundle has it. Steps for this part or after it use
+    /// the program.
     pub(super) fn add_order_after_host_program(&self, recipe: &mut Recipe<'_>, dependent: &str) {
         if self.find(host_program::NAME).is_some() {
             recipe.needs(dependent, &key::artifact(host_program::NAME));

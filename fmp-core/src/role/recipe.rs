@@ -192,27 +192,27 @@ impl<'a> Recipe<'a> {
         self.certificates.iter().map(renewed).collect()
     }
 
-    /// Adds an order: on each node, the part `dependent` comes after the part `dependency`.
+    /// Makes the part `dependent` come after the part `dependency` on each node.
     pub(super) fn needs(&mut self, dependent: &str, dependency: &str) {
         self.needs.insert((dependent.into(), dependency.into()));
     }
 
-    /// Adds an order: the file at `path` comes after the file with trusted authorities that it names, if the cluster has one.
-    /// Programs that people or FMP start would find no authority otherwise.
+    /// Makes the file at `path` come after the file with trusted authorities that it names, if the cluster has such a file.
+    /// Otherwise a program that reads `path` would not find the authorities.
     pub(super) fn needs_trusted_file(&mut self, path: &str, trusted: Option<Trusted>) {
         if let Some(trusted) = trusted {
             self.needs(&key::file(path), &key::trust(trusted.holding()));
         }
     }
 
-    /// Adds an order as `needs` does, but only if the recipe already has a part `dependent`.
+    /// Adds a dependency as `needs` does, but only if the recipe already has a part `dependent`.
     pub(super) fn needs_if_there(&mut self, dependent: &str, dependency: &str) {
         if self.parts.contains_key(dependent) {
             self.needs(dependent, dependency);
         }
     }
 
-    /// Adds an order: the part `dependent` comes after the part that creates `path`.
+    /// Makes the part `dependent` come after the part that creates `path`.
     pub(super) fn needs_path(&mut self, dependent: &str, path: &str) {
         self.reads.push((dependent.into(), path.into()));
     }
@@ -227,7 +227,7 @@ impl<'a> Recipe<'a> {
         self.creators.extend(paths.into_iter().map(|path| (path.into(), key.into())));
     }
 
-    /// Adds an order: the part `key` comes before all parts added so far that create a path in one of `folders`.
+    /// Makes the part `key` come before all parts added so far that create a path in one of `folders`.
     pub(super) fn add_order_before_content(&mut self, key: &str, folders: &BTreeSet<String>) {
         let is_inside = |path: &str| folders.iter().any(|folder| paths::is_below(path, folder));
         let inside: Vec<Arc<str>> =

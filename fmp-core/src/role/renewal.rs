@@ -1,5 +1,5 @@
-//! The timer that renews a node's certificates while nobody runs FMP. It exists since version 2 of the settings, if the
-//! bundle has an `fmp-host` that can do it.
+//! The timer that renews a node's certificates between runs of FMP. It exists since version 2 of the settings, if the bundle's
+//! `fmp-host` can renew certificates.
 
 use super::{
     common::Common,
@@ -65,8 +65,8 @@ fn client(common: &Common<'_>, role: Role) -> String {
     }
 }
 
-/// The unit comes after none that needs certificates. etcd and the API server start without a time limit, and with expired
-/// certificates their start never ends. A unit that waits for them could then never renew the certificates.
+/// The unit has no `After=` for units that need certificates. etcd and the API server start without a time limit, and with
+/// expired certificates their start never ends. A unit that waits for them could then never renew the certificates.
 fn job_text(program: &str, client: &str) -> String {
     format!(
         "\

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{KubeVersion, manifest, tree::Tree};
 
-/// What the user has decided about API servers.
+/// The user's settings for API servers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Apiserver {
@@ -468,7 +468,7 @@ fn settings_of_plugins(section: &Section<'_>) -> BTreeMap<String, Tree> {
     section.entries().filter_map(read).collect()
 }
 
-/// Reads the configuration of a plug-in. API servers refuse to start if they can't tell its type.
+/// Reads the configuration of a plug-in. API servers refuse to start if they can't determine its type.
 fn settings_of_plugin(name: &Spanned<&str>, value: &Value<'_>) -> Read<Tree> {
     if !matches!(value.get_ref(), DeValue::Table(_)) {
         return Err(wrong_type(value, "a table"));

@@ -1,7 +1,7 @@
-//! The flags and admission plug-ins of API servers, and which of them FMP decides.
+//! The flags and admission plug-ins of API servers, and which of them only FMP sets.
 //!
-//! The names are those that `kube-apiserver --help` of Kubernetes 1.29.15 prints, and that of 1.37.3. The sources of the
-//! other minor versions say when a name came or went.
+//! The names are those that `kube-apiserver --help` of Kubernetes 1.29.15 prints, and that of 1.37.3. The source code of the
+//! other minor versions shows when a name was added or removed.
 
 use toml::Spanned;
 
@@ -11,7 +11,7 @@ use super::{
     suggest::{self, closest},
 };
 
-/// What the value of a flag has to be. API servers refuse to start with another one.
+/// The type of a flag's value. API servers refuse to start with a value of another type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     /// A time, such as `90s`.
@@ -64,7 +64,7 @@ const FLAGS: &[(Kind, &str)] = &[
     ),
 ];
 
-/// The flags that FMP decides, each group with what the user can do.
+/// The flags that only FMP sets, in groups. Each group has advice for the user.
 const OWNED: &[(&str, &str)] = &[
     (
         "oidc-ca-file oidc-client-id oidc-groups-claim oidc-groups-prefix oidc-issuer-url oidc-required-claim \
@@ -219,7 +219,7 @@ pub(super) fn first_minor(name: &str) -> Option<u16> {
     NEW.iter().find(|(new, _)| *new == name).map(|(_, first)| *first)
 }
 
-/// What the value of the flag `name` has to be. Fails if users can't set this flag.
+/// The type of the value of the flag `name`. Fails if users can't set this flag.
 pub(super) fn kind(name: &Spanned<&str>) -> Read<Kind> {
     let flag = *name.get_ref();
     if let Some((kind, _)) = FLAGS.iter().find(|(_, flags)| flags.split(' ').any(|known| known == flag)) {

@@ -206,8 +206,8 @@ pub(crate) fn node_ports(flags: &BTreeMap<String, String>) -> Option<RangeInclus
     (first <= last).then_some(first..=last)
 }
 
-/// Returns a name of the cluster that a person can get if `prefix` comes before all names of people: `first` where the prefix allows
-/// it, else `second`. Returns `None` if the prefix keeps the names apart.
+/// Checks whether the OIDC prefix `prefix` lets a user get a name that is reserved for the cluster. Returns `first` if names with
+/// `system:` are possible, otherwise `second` if names with `kubeadm:` are possible, otherwise `None`.
 pub(crate) fn reachable_name<'n>(prefix: &str, first: &'n str, second: &'n str) -> Option<&'n str> {
     let is_reachable = |own: &str| own.starts_with(prefix) || prefix.starts_with(own);
     let [of_system, of_kubeadm] = OWN_NAMES.map(is_reachable);

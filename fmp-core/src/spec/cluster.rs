@@ -28,7 +28,8 @@ pub enum SettingsVersion {
     V1,
     /// Settings as the CIS Kubernetes Benchmark recommends them.
     V2,
-    /// Like [`SettingsVersion::V2`], with files and units that keep a cluster working where those of version 2 may fail.
+    /// Like [`SettingsVersion::V2`], with more robust files and units. They keep a cluster working in cases where version 2 may
+    /// fail.
     V3,
 }
 

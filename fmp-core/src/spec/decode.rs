@@ -1,5 +1,4 @@
-//! Reads the tables of `cluster.toml` key by key. After a problem the reading goes on, so that all problems are
-//! reported.
+//! Reads the tables of `cluster.toml` key by key. After a problem reading continues, so that all problems are reported.
 //!
 //! The decoder checks types, required keys and unknown keys by the descriptions in `keys`. The main type is
 //! [`Section`].
@@ -40,8 +39,8 @@ enum Body<'t> {
     Table(&'t DeTable<'t>),
     /// The file does not contain the table. Its keys have their default values or are missing.
     Absent,
-    /// The file has a value of another type where the table should be. This was reported, so nothing is reported about
-    /// the table's keys.
+    /// The file has a value of another type where the table should be. This problem was already reported, so the table's keys
+    /// cause no further problems.
     Broken,
 }
 

@@ -216,7 +216,7 @@ fn digest(spec: &Spec) -> Digest {
         nodes,
         retired,
         consents,
-        // The other fields have the same values, and defaults.
+        // `values` is left out, because the other fields contain the same values, with defaults added.
         values: _,
         digest: _,
     } = spec;

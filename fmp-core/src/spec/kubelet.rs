@@ -1,4 +1,4 @@
-//! `[kubelet]` and `[groups.NAME.kubelet]`: the fields of the kubelets' configuration that the user decides.
+//! `[kubelet]` and `[groups.NAME.kubelet]`: the fields of the kubelets' configuration that the user can set.
 //!
 //! The keys are the names that Kubernetes has for the fields, so that its documentation applies.
 

@@ -1,4 +1,4 @@
-//! The fields of the kubelets' configuration, and which of them FMP decides.
+//! The fields of the kubelets' configuration, and which of them only FMP sets.
 //!
 //! Names and types come from [`config/v1beta1/types.go`](https://github.com/kubernetes/kubelet/blob/v0.37.3/config/v1beta1/types.go)
 //! of all supported minor versions.
@@ -158,7 +158,7 @@ pub(super) const LIMITS: &[(&str, RangeInclusive<i64>)] = &[
 /// The largest number that fits all fields.
 pub(super) const LARGEST: i64 = 2_147_483_647;
 
-/// The words that some texts can be. A kubelet does not start with another one.
+/// The allowed values of some string fields. A kubelet does not start with another value.
 pub(super) const WORDS: &[(&str, &[&str])] = &[
     ("configMapAndSecretChangeDetectionStrategy", &["Get", "Cache", "Watch"]),
     ("hairpinMode", &["promiscuous-bridge", "hairpin-veth", "none"]),
@@ -182,7 +182,7 @@ pub(super) const FIELDS_OF_FEATURES: &[(&str, &str)] = &[
     ("preloadedImagesVerificationAllowlist", "KubeletEnsureSecretPulledImages"),
 ];
 
-/// The fields that FMP decides, each group with what the user can do.
+/// The fields that only FMP sets, in groups. Each group has advice for the user.
 pub(super) const OWNED: &[(&[&str], &str)] = &[
     (&["registerWithTaints"], "remove it, and write `taints` under the node's group"),
     (&["clusterDomain"], "remove it, and write `domain` under [network]"),

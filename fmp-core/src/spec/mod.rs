@@ -261,7 +261,7 @@ pub struct Spec {
     pub storage: Option<Storage>,
     /// Whether FMP or the user installs packages of the operating system.
     pub packages: Packages,
-    /// What the user has decided about API servers.
+    /// The user's settings for API servers.
     pub apiserver: Apiserver,
     /// The HTTP proxy between the cluster and other networks, if there is one.
     pub proxy: Option<Proxy>,
@@ -339,9 +339,8 @@ impl Spec {
         self.nodes.get(name).is_some_and(|node| node.role == role)
     }
 
-    /// The user's load balancers that nodes of `role` have to test, as `HOST:PORT`. Where possible, a load balancer is
-    /// tested by nodes to which it does not lead, because many load balancers do not route a host's connection back to
-    /// the same host.
+    /// The user's load balancers that nodes of `role` have to test, as `HOST:PORT`. Where possible, these nodes are not backends
+    /// of the load balancer. Many load balancers do not route a host's connection back to the same host.
     pub fn entrances_asked(&self, role: Role) -> BTreeSet<String> {
         let api = match &self.api_entrance {
             ApiEntrance::External { host, port } if role == self.component_role() => Some(format!("{host}:{port}")),
@@ -395,8 +394,8 @@ impl Spec {
         format!("lose-etcd {etcd}")
     }
 
-    /// The consent by which the user accepts that an etcd ends, and that the next one has only the data of one main. `etcd`
-    /// is the name that the plan gives the etcd that ends.
+    /// The consent to replace an etcd by one that has only the data of one main. `etcd` is the name that the plan gives the etcd
+    /// that is replaced.
     pub fn word_that_loses_changes(etcd: impl fmt::Display) -> String {
         format!("lose-changes {etcd}")
     }

@@ -42,7 +42,7 @@ pub struct Node {
     pub taints: BTreeSet<String>,
     /// Whether the node is a main node on which applications may run.
     pub takes_workloads: bool,
-    /// The fields of the kubelet's configuration that the user has decided.
+    /// The fields of the kubelet's configuration that the user has set.
     pub kubelet: BTreeMap<String, Tree>,
     /// The container runtimes besides runc, by the names of their `RuntimeClass`. Each is the path of a program, or the type
     /// of a runtime in containerd.

@@ -14,8 +14,7 @@ use crate::{
 
 /// All problems with one file, in the order of their places.
 ///
-/// The library miette shows each problem at the characters that it concerns. `Display` only tells how many problems
-/// there are.
+/// The library miette shows each problem at the characters that it concerns. `Display` only prints how many problems there are.
 #[derive(Debug)]
 pub struct Problems {
     source: NamedSource<String>,

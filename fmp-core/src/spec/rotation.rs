@@ -246,7 +246,7 @@ pub(super) fn decode(section: &Section<'_>) -> Option<Keys> {
 fn key_set(table: &Section<'_>) -> Option<KeySet> {
     let used = table.value("use", number)?;
     let Some(accepted) = table.value("accept", numbers) else {
-        // A wrong list was reported.
+        // If `accept` is written but wrong, the problem was already reported.
         let is_written = table.entries().any(|(name, _)| *name.get_ref() == "accept");
         return (!is_written).then(|| KeySet::only(*used.get_ref()));
     };

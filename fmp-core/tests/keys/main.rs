@@ -58,7 +58,7 @@ fn file_with_key(table: &Table, key: &Key, written: Option<&str>) -> String {
     let place = table_at(&mut file, table.path);
     let first = table.keys[0].name;
     place.extend(key.only_for.first().map(|word| (first.to_owned(), Value::from(*word))));
-    // Not every name can stand for KEY in a table with names of Kubernetes.
+    // Tables whose keys are names of Kubernetes accept only known names, so the test needs a real name for KEY.
     let name = match (table.path, key.name) {
         ("kubelet" | "groups.NAME.kubelet", "KEY") => "podsPerCore",
         ("apiserver.admission.configuration", "KEY") => "PodNodeSelector",
@@ -191,7 +191,7 @@ fn every_value_of_a_profile_describes_its_change() {
     let mut found = BTreeSet::new();
     paths(&toml(&text), "", &known, &mut found);
     found.remove("name");
-    // It does not count for the profile's digest, so it is not written.
+    // The key `platform` does not count for the profile's digest, so the text above does not contain it.
     found.insert("platform".to_owned());
     assert_eq!(found, known.iter().map(|path| (*path).to_owned()).collect());
 }

@@ -31,14 +31,14 @@ const SHORT_RESTART_DELAY: &str = "200ms";
 /// server about 5 ms of processor time, on each of the cluster's nodes. So a check is rare until a connection fails. It still notices
 /// an API server that shuts down before that one closes its port (`--shutdown-delay-duration`).
 const CHECKS: &str = "inter 5s fastinter 1s downinter 3s fall 2 rise 1 observe layer4 error-limit 1";
-/// The same with the settings of the first release.
+/// The checks for the programs on the node, with the settings of the first release.
 const CHECKS_1: &str = "inter 2s downinter 2s fall 2 rise 2";
 
 /// How the load balancer checks the API servers for clients that connect to the virtual IP address. A connection must not wait for a
 /// main node that is down. The node that holds the address must notice within six seconds that no API server is ready, and within two
 /// as soon as a client can't connect to one.
 const ENTRANCE_CHECKS: &str = "inter 2s fastinter 300ms downinter 2s fall 2 rise 2 observe layer4 error-limit 1";
-/// The same with the settings of the first release.
+/// The checks for clients of the virtual IP address, with the settings of the first release.
 const ENTRANCE_CHECKS_1: &str = "inter 600ms fastinter 300ms downinter 1s fall 2 rise 2";
 
 /// The time for which connections survive a reload. The old process serves them, but no longer checks the API servers.
@@ -191,7 +191,8 @@ fn write_checked_servers(text: &mut String, common: &Common<'_>, checks: &str) {
     }
 }
 
-/// Adds the API servers without checks of their own: each is up while the entrance finds it up.
+/// Adds the API servers without health checks of their own. Each server tracks the state of the same server in the backend
+/// `entrance`.
 fn write_tracked_servers(text: &mut String, common: &Common<'_>) {
     text.push_str("    default-server on-marked-down shutdown-sessions\n");
     for (name, main) in common.spec.mains() {

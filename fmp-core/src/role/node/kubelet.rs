@@ -84,9 +84,9 @@ pub(super) fn add<'a>(recipe: &mut Recipe<'a>, common: &'a Common<'_>, role: Rol
     recipe.needs(&unit, key::NODE_OBJECT);
 }
 
-/// Adds the kubelet's configuration. All nodes for which the user decides no field, and whose part of the pod range has
-/// the usual size, share one text. Nodes that joined while another size was usual keep their part, and the limit for the
-/// number of pods that fits it.
+/// Adds the kubelet's configuration. All nodes for which the user sets no field, and whose part of the pod range has the usual
+/// size, share one text. Nodes that joined while another size was usual keep their part, and the limit for the number of pods
+/// that fits it.
 fn file<'a>(recipe: &mut Recipe<'a>, common: &'a Common<'_>, role: Role, path: &str, serving: &Pair) {
     let usual = common.spec.network.node_prefix;
     let no_fields = BTreeMap::new();
@@ -162,7 +162,7 @@ fn service<'c>(common: &Common<'_>, config: &str, mounts: &'c str, inputs: Vec<I
     }
 }
 
-/// The text of the configuration. `fields` are those that the user has decided.
+/// The text of the configuration. `fields` are those that the user has set.
 fn text(common: &Common<'_>, role: Role, serving: &Pair, prefix: u8, fields: &BTreeMap<String, Tree>) -> String {
     let mut text = String::from("apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n");
     text += &identity(common, serving);

@@ -31,7 +31,7 @@ pub(super) fn add<'a>(recipe: &mut Recipe<'a>, common: &'a Common<'_>, role: Rol
     let images = containerd::add(recipe, common, role);
     recipe.add_per_node(key::NODE_OBJECT, |node| Resource::NodeObject(objects::of_node(node)));
     if role == Role::Main && common.spec.mains().any(|(_, node)| node.takes_workloads) {
-        // When the taint of main nodes goes, pods may start at once.
+        // Pods may start as soon as the Node loses the taint of main nodes, so the images come first.
         images.iter().for_each(|image| recipe.needs(key::NODE_OBJECT, image));
     }
     kubelet::add(recipe, common, role);

@@ -36,7 +36,7 @@ pub(in super::super) fn add<'a>(recipe: &mut Recipe<'a>, common: &'a Common<'_>)
     add_order_before_units(recipe, common, directories);
 }
 
-/// Adds the order by which the volume comes before the units that have data on it.
+/// Makes the units that have data on the volume depend on the volume.
 fn add_order_before_units(recipe: &mut Recipe<'_>, common: &Common<'_>, mounted: &BTreeSet<String>) {
     let data = &common.settings.directories;
     let pods = match &common.spec.components.volumes {

@@ -1,4 +1,4 @@
-//! Tests of what the user decides about API servers.
+//! Tests of the user's settings for API servers.
 
 use super::super::testing::*;
 use crate::{

@@ -1,5 +1,5 @@
-//! Tests how the load balancer on each node tells an API server that is down from one that is slow. Version 3 of the settings has this
-//! configuration.
+//! Tests how the load balancer on each node distinguishes an API server that is down from one that is slow. Version 3 of the
+//! settings has this configuration.
 
 use super::{
     super::{lower, testing::*},

@@ -58,7 +58,7 @@ fn objects_are_the_same_bytes_in_every_release() {
     assert!(new.is_empty() && gone.is_empty(), "objects.txt has {gone:#?}, and the objects are {new:#?}");
 }
 
-/// What FMP brings to the hosts `main-1` and `work-1`, one line for each file, unit and certificate.
+/// The resources of the hosts `main-1` and `work-1`, one line for each file, unit and certificate.
 fn on_hosts(spec: &Spec, kubernetes: &str) -> Vec<String> {
     let desired = lower(spec, &bundle(kubernetes), &empty_observation(spec)).unwrap().desired;
     let input = |input: &Input| format!("{} {:?}\n", input.path, input.effect);

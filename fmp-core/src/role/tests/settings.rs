@@ -1,5 +1,5 @@
-//! Tests of `settings = 2`: who may do what. What API servers and kubelets are told is tested with the CIS Kubernetes
-//! Benchmark, in `tests/benchmark/`.
+//! Tests of permissions with `settings = 2`. The flags and configuration of API servers and kubelets are tested with the CIS
+//! Kubernetes Benchmark, in `tests/benchmark/`.
 
 use super::{
     super::testing::*,
@@ -30,7 +30,8 @@ fn flanneld_has_the_identity_of_its_node() {
     assert!(desired.iter().all(|(_, id, _)| !id.key.contains("pki/flanneld")), "no certificate is left over");
 }
 
-/// A pod in `kube-system` can use the account of a controller, and a pod of the helpers can use its whole node.
+/// A pod in `kube-system` can use the service account of a controller. A pod in the namespace of the helper pods can access its
+/// whole node.
 #[test]
 fn only_the_provisioner_can_create_pods_and_only_helpers() {
     for (mains, works) in SIZES {

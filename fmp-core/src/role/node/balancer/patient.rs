@@ -1,12 +1,12 @@
-//! The configuration of the load balancer from version 3 of the settings on. It tells an API server that is down from one that is
-//! slow.
+//! The configuration of the load balancer from version 3 of the settings on. It distinguishes an API server that is down from one
+//! that is slow.
 //!
 //! HAProxy has one time limit for a connection to a server and for the TLS handshake of a check. If this limit is short, a busy API
 //! server counts as down, and its clients move to the next one, which is then busy too. If it is long, clients wait for a machine
 //! that is off. So three backends have the same servers:
 //!
-//! - `living` only greets each API server. It notices quickly that no program accepts connections.
-//! - `ready` asks `/readyz` by TLS, and is patient.
+//! - `living` only sends each API server a TLS hello. It notices quickly that no program accepts connections.
+//! - `ready` asks `/readyz` by TLS, with long time limits.
 //! - `mains` passes clients on. Its checks go to the frontend `usable`, which combines the other two.
 
 use std::fmt::Write as _;
@@ -34,8 +34,8 @@ const NODE: Pace = Pace { accept: "1s", checks: "inter 1s fastinter 500ms downin
 /// For clients that connect to the virtual IP address. They must not wait for a main node that is down.
 const ENTRANCE: Pace = Pace { accept: "250ms", checks: "inter 300ms fastinter 300ms downinter 1s fall 2 rise 1" };
 
-/// The time in which an API server must answer a greeting. A process that is stopped is out of use after two of them. A greeting
-/// needs no cryptography, so a busy API server answers it soon.
+/// The time in which an API server must answer a TLS hello (the greeting). A stopped process is taken out of use after two failed
+/// checks. The check needs no cryptography, so even a busy API server answers quickly.
 const GREETING_LIMIT: &str = "5s";
 
 /// The checks of the backend `ready`. The first interval is also the time limit of a TLS handshake. All checks together end before an
@@ -117,11 +117,11 @@ backend ready
     text
 }
 
-/// Adds the frontend that decides which API servers are in use. While none is ready, all that live stay in use: they are too busy to
-/// say so.
+/// Adds the frontend that decides which API servers are in use. While none is ready, all servers that are up in the backend
+/// `living` stay in use. They may only be too busy to answer `/readyz`.
 ///
-/// keepalived asks the same frontend, without the name of a server, whether this node may hold the virtual IP address. A node that is
-/// cut off from the others reaches no ready API server, and only few living ones.
+/// keepalived asks the same frontend, without the name of a server, whether this node may hold the virtual IP address. A node
+/// that is cut off from the others reaches no ready API server, and no majority of the servers in `living`.
 fn write_usable(text: &mut String, common: &Common<'_>) {
     let majority = common.spec.mains().count() / 2 + 1;
     write!(
