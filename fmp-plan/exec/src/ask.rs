@@ -50,7 +50,7 @@ pub fn questions(spec: &Spec, desired: &Desired) -> Questions {
     let wanted = desired.iter().filter_map(|(_, _, resource)| resource.unit().map(|unit| unit.name.clone()));
     let units: BTreeSet<Arc<str>> = wanted.chain(UNITS_OF_OPTIONAL_SECTIONS.map(Arc::from)).collect();
     for name in spec.retired.keys() {
-        // Perhaps only this machine still has a key with which a Secret was written.
+        // This machine may have the last copy of a key that has encrypted a Secret.
         let named = spec.keys.named(KeyKind::Encryption).is_some();
         let trust = named.then(|| spec.keys.accepted(KeyKind::Encryption)).into_iter().flatten().collect();
         let host = HostQuestions { units: units.clone(), trust, ..HostQuestions::default() };
@@ -66,8 +66,8 @@ pub fn questions(spec: &Spec, desired: &Desired) -> Questions {
     questions
 }
 
-/// The files that show which keys the programs of a main use, and for how long. Only a table for a kind of keys lets a plan depend on
-/// them, and on what still needs these keys.
+/// The paths of the files that show which keys the programs of a main use, and since when. FMP asks for them only if
+/// `cluster.toml` has a table for this kind of key.
 fn files_about_keys(spec: &Spec) -> impl Iterator<Item = String> {
     let files =
         [(KeyKind::Encryption, ENCRYPTION_KEYS.to_owned()), (KeyKind::ServiceAccounts, start_record(APISERVER))];

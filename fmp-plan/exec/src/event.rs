@@ -54,9 +54,9 @@ pub enum Judgement {
 pub enum Command {
     /// Make a new observation and check with it whether the step is safe.
     Judge(StepAt),
-    /// Let the step's provider make the change.
+    /// Make the change through the step's provider.
     Apply(StepAt),
-    /// Let the step's provider wait for the state in the step's `watch`.
+    /// Wait through the step's provider for the state in the step's `watch`.
     Watch(StepAt),
     /// Send [`Event::Wake`] at this time. This command replaces an earlier `Wake`.
     Wake(Millis),

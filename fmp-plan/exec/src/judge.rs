@@ -19,7 +19,7 @@ use fmp_plan::{
 use crate::{Judgement, Questions, ask, provider::HostQuestions};
 
 /// Returns whether a step needs the safety check. This is the case if the step interrupts something, or if it starts another
-/// etcd, which must not replace a living one.
+/// etcd, which must not replace an etcd that is in use.
 pub fn is_judged(step: &Step) -> bool {
     !step.disrupts.is_empty() || gives_birth(step)
 }
@@ -39,8 +39,8 @@ pub fn questions_for(all: &Questions, spec: &Spec, steps: &[&Step]) -> Questions
     if steps.iter().any(|step| gives_birth(step)) { questions_of_birth(all, spec) } else { questions(all, spec) }
 }
 
-/// Returns the questions for the safety check before another etcd is started. Every host is asked, since each of them may
-/// show that the cluster was alive.
+/// Returns the questions for the safety check before a new etcd is started. Every host is asked, since any of them may show that
+/// the cluster had an etcd before.
 pub fn questions_of_birth(all: &Questions, spec: &Spec) -> Questions {
     let mut ask = questions(all, spec);
     let short = || HostQuestions { units: [KUBELET.into()].into(), ..HostQuestions::default() };
@@ -51,11 +51,13 @@ pub fn questions_of_birth(all: &Questions, spec: &Spec) -> Questions {
     ask
 }
 
-/// The longest sleep of this computer, in milliseconds, after which the answers of hosts from before it still count.
+/// The longest time in milliseconds for which this computer may be suspended during an observation. After a longer suspend the
+/// observation is outdated.
 const LONGEST_SLEEP_MS: u64 = 30_000;
 
-/// Returns whether an observation still counts that began `age_ms` ago, by a clock that also runs while the computer sleeps. The
-/// computer was awake for `awake_ms` of this time. A host that answers late makes an observation no older.
+/// Returns whether an observation is still valid, which depends on how long the computer was suspended during it. `age_ms` is the
+/// time since the observation began, including suspend. `awake_ms` is the same time without suspend. So a host that answers late
+/// does not invalidate the observation.
 pub const fn counts(age_ms: u64, awake_ms: u64) -> bool {
     age_ms.saturating_sub(awake_ms) <= LONGEST_SLEEP_MS
 }

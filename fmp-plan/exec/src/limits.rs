@@ -16,12 +16,12 @@ pub struct Limits {
     pub uploads_per_host: u32,
     /// How many uploads may run at the same time in total. They share one network connection, which a few uploads fill.
     pub uploads: u32,
-    /// How often a step is tried if its failure may disappear by itself.
+    /// How many times a step is tried if its failure may disappear by itself.
     ///
     /// With the pauses below, all tries take 15.5 s in total. In this time an sshd or an apiserver can restart, or etcd can
     /// elect a leader. If a failure lasts longer, a person should look at it.
     pub tries: u32,
-    /// How often the safety of a step is checked if the step is unsafe at first.
+    /// How many times the safety of a step is checked if the step is unsafe at first.
     ///
     /// With the pauses below, all checks take about two minutes in total. This is longer than an etcd member or an apiserver
     /// needs to restart.

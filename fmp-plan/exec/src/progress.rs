@@ -72,7 +72,7 @@ pub enum News {
     StepRetry {
         /// The id of the step.
         step: StepId,
-        /// How often the step was tried so far.
+        /// How many times the step was tried so far.
         tried: u32,
         /// The time until the next try, in milliseconds.
         pause_ms: u64,

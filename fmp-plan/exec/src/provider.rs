@@ -82,8 +82,8 @@ pub trait Provider: Send + Sync {
         Box::pin(async { Vec::new() })
     }
 
-    /// Tries out on new hosts what no observation shows. Afterwards nothing of the trials is left on the hosts. A trial that
-    /// can't be carried out has no result.
+    /// Runs trials on new hosts: tests of things that an observation can't show. Afterwards nothing of the trials is left on the
+    /// hosts. A trial that can't be carried out has no result.
     fn try_out<'a>(&'a self, _trials: &'a Trials) -> Task<'a, TrialResults> {
         Box::pin(async { TrialResults::default() })
     }

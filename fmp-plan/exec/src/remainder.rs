@@ -200,7 +200,7 @@ fn is_part_of_action(approved: &Action, left: &Action) -> bool {
             manager == by && is_part && some.iter().all(|package| packages.contains(package))
         }
         (Action::ApplyNode { node, object }, Action::ApplyNode { node: same, object: rest }) => {
-            // Taints that the step had to remove may be gone.
+            // The step may already have removed some taints, so the new step may list fewer.
             let is_same = (node, object.pod_cidr) == (same, rest.pod_cidr);
             is_same && own_labels(object).eq(own_labels(rest)) && rest.taints.is_subset(&object.taints)
         }

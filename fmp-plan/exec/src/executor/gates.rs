@@ -34,8 +34,8 @@ impl Gates {
         let full = needs.iter().copied().find(|&gate| self.gates[gate as usize].free == 0);
         if let Some(full) = full {
             self.gates[full as usize].waiting.insert(step);
-            // The step may have been called because another of its gates has a free place. The next step at that gate can have
-            // this place.
+            // The step may have been woken for a free place at another of its gates. The next step at that gate can have this
+            // place.
             self.gates_to_check.extend(needs);
             return false;
         }

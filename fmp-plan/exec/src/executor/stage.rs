@@ -9,9 +9,9 @@ pub(super) struct StepState {
     /// The work that is left when the step starts or is tried again.
     pub(super) work: Work,
     pub(super) began: Option<Millis>,
-    /// How often the step has failed.
+    /// How many times the step has failed.
     pub(super) tried: u32,
-    /// How often the step was judged unsafe.
+    /// How many times the step was judged unsafe.
     pub(super) judged: u32,
     /// The last failure of the step.
     pub(super) why: Option<Box<FailureSummary>>,

@@ -244,7 +244,7 @@ impl LeaseClient {
             (Stage::FindingHolder(refused), LeaseEvent::Holder(_)) => self.end_without_lease(refused),
             (Stage::Evicting, LeaseEvent::Released) => self.ask_if_free(Attempt::Now, now_ms),
             (Stage::Pausing { until_ms, due_ms }, LeaseEvent::Wake) => {
-                // The time in which the process was suspended does not count.
+                // If the process was suspended during the pause, the time limit is extended by the delay.
                 self.try_deferred(until_ms + now_ms.saturating_sub(due_ms), now_ms)
             }
             (Stage::Held { .. }, LeaseEvent::Wake) => self.request_lease(Stage::Renewing, self.mains.clone(), now_ms),

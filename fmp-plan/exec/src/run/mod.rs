@@ -29,12 +29,12 @@ use crate::{
     remainder,
 };
 
-/// How many plans one run carries out at most. One is for machines that are off, one for units that start on these machines,
-/// one for etcd and the API, and one for the objects in the API. Each main that leaves the cluster may need one more, since
-/// only one main leaves at a time.
+/// The largest number of plans in one run. A run may need one for machines that are off, one for units on these machines, one for
+/// etcd and the API, and one for the objects in the API. Each main that leaves the cluster may need one more, since only one main
+/// leaves at a time.
 const MAX_ROUNDS: usize = 4;
 
-/// How often the API is asked again if it does not answer right after a round, and the pause before each attempt. On busy
+/// How many times the API is asked again if it does not answer right after a round, and the pause before each attempt. On busy
 /// mains, the first answers of a new apiserver may take longer than an observation waits.
 const API_RETRIES: u32 = 4;
 const API_PAUSE_MS: u64 = 5_000;
@@ -54,10 +54,10 @@ pub struct Run {
     /// The process of this run, as the lease names it.
     record: LeaseRecord,
     approval: Approval,
-    /// How often the API is asked again if it does not answer after a round.
+    /// How many times the API is asked again if it does not answer after a round.
     api_retries: u32,
     api_retries_left: u32,
-    /// How many further plans may be carried out. None before the first plan.
+    /// How many further plans may be carried out. `None` before the first plan.
     rounds_left: Option<usize>,
     stage: Stage,
     /// Hosts on which earlier runs may have started commands.
@@ -167,15 +167,15 @@ pub enum RunCommand {
     /// Take the lease with this client, then send [`RunEvent::LeaseTaken`], [`RunEvent::LeaseDeferred`] or
     /// [`RunEvent::LeaseRefused`]. Keep the client running until [`RunCommand::Release`].
     TakeLease(Box<LeaseClient>),
-    /// Let these hosts refuse commands of earlier runs, wait until such commands have ended, then send [`RunEvent::Fenced`].
+    /// Make these hosts refuse commands of earlier runs, wait until such commands have ended, then send [`RunEvent::Fenced`].
     Fence(BTreeSet<NodeName>),
     /// Carry out the last plan, then send [`RunEvent::CarriedOut`] or [`RunEvent::Rejected`].
     CarryOut,
-    /// Let these hosts write everything to their disks, then send [`RunEvent::Synced`].
+    /// Make these hosts write everything to their disks, then send [`RunEvent::Synced`].
     Sync(BTreeSet<NodeName>),
     /// Release the lease, then send [`RunEvent::Released`].
     Release,
-    /// The run is over. Nothing comes after it.
+    /// The run is over. No further command follows.
     Finish(RunEnd),
 }
 
@@ -189,7 +189,7 @@ pub enum RunNews {
     NextPlan(RoundResult),
     /// Another run has changed the cluster since the plan was made. The plan is made again.
     PlanningAgain,
-    /// The new plan contains changes that nobody has confirmed. Nothing was changed.
+    /// The new plan contains changes that the user has not confirmed. Nothing was changed.
     Unconfirmed,
 }
 

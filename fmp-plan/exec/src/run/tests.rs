@@ -211,7 +211,7 @@ fn hosts_that_now_belong_to_another_cluster_are_not_fenced() {
     assert_eq!(names, ["main-1", "main-2", "work-2"]);
 }
 
-/// A run with a plan of one step that it gets the lease for after another run.
+/// A run with a plan of one step. Another run had the lease between this run's observation and its own lease.
 fn overtaken(approval: Approval) -> Rounds {
     let mut rounds = Rounds::new(approval);
     rounds.planned(true);
