@@ -23,7 +23,7 @@ use fmp_sim::{
 
 const LOCK: &str = include_str!("../../../fixtures/bundle.lock");
 
-/// The number of threads: as many as the smallest computer has on which FMP is built.
+/// The number of threads. The smallest computer on which FMP is built has this many processors.
 const THREADS: usize = 2;
 
 /// How many seeds with violations are described completely.

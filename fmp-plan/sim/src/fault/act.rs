@@ -31,7 +31,7 @@ pub(crate) fn begin(sim: &mut Simulation, at: usize, fault: &Fault) {
             let lasts_ms = sim.swarm.blows[at].lasts_ms;
             if let Some(who) = sim.active_controllers().last() {
                 sim.pause(*who, lasts_ms);
-                // The person who waits for the paused controller starts another one.
+                // While the controller is paused, the user starts another one.
                 sim.begin_in(lasts_ms / 2);
             }
         }

@@ -12,7 +12,8 @@ const MAX_ACCIDENTS: u64 = 8;
 /// The longest time for which a mistake remains in `cluster.toml`, in milliseconds.
 const LONGEST_MISTAKE_MS: u64 = 200_000;
 
-/// Settings that a living cluster keeps, or that need a consent to change. The fields are the table, the key and the value.
+/// Settings that can't change in a running cluster, or that need a consent to change. The fields are the table, the key and the
+/// value.
 const SETTINGS: [(&str, &str, &str); 6] = [
     ("cluster", "profile", "'moved'"),
     ("cluster", "name", "'another'"),
@@ -82,8 +83,7 @@ impl Swarm {
             }));
         }
         blows.sort_by_key(|blow| blow.at_ms);
-        // The end of such a fault looks for its host by name. So hosts that get another name in `cluster.toml` have no such
-        // faults.
+        // Power cuts and lost connections find their host by name when they end. So renamed nodes get no such faults.
         let renamed: Vec<NodeName> = blows.iter().filter_map(|blow| renamed_node(&blow.fault)).cloned().collect();
         blows.retain(|blow| match &blow.fault {
             Fault::PowerCut(node) | Fault::Unreachable(node) => !renamed.contains(node),

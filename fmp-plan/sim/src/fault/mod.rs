@@ -102,7 +102,7 @@ pub struct Blow {
     pub fault: Fault,
 }
 
-/// How often commands to hosts fail, in a thousand commands.
+/// The rates at which commands to hosts fail, per thousand commands.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rates {
     /// Commands that are lost before they reach their host.
@@ -116,7 +116,7 @@ pub struct Rates {
 /// All faults of one run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Swarm {
-    /// How often commands to hosts fail.
+    /// The rates at which commands to hosts fail.
     pub rates: Rates,
     /// The other faults, in the order in which they begin.
     pub blows: Vec<Blow>,

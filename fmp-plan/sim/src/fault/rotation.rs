@@ -17,7 +17,7 @@ const MAX_EVENTS: u64 = 6;
 /// A time that no run lasts, in milliseconds.
 const TO_THE_END_MS: u64 = 10_000_000;
 
-/// The kinds of keys. Most losses are possible with the keys of Secrets.
+/// The kinds of keys to draw from. The key for Secrets occurs several times, because it can cause the most data loss.
 const KINDS: [KeyKind; 7] = [
     KeyKind::Encryption,
     KeyKind::Encryption,
@@ -50,7 +50,7 @@ impl Swarm {
     }
 }
 
-/// The edits that replace a key. Some of them are undone later, as if somebody applied an old copy of the file.
+/// The edits that replace a key. Some of them are undone later, as if a user applied an old copy of the file.
 fn drawn_edits(stream: &mut Stream) -> Vec<Blow> {
     let kind = stream.pick(&KINDS).copied().unwrap_or(KeyKind::Encryption);
     let table = format!("keys.{kind}");
@@ -74,7 +74,7 @@ fn drawn_event(stream: &mut Stream, mains: &[NodeName], replaceable: &[NodeName]
         4 => Fault::Unreachable(main),
         5 => Fault::ControllerDies,
         6 => Fault::File(FileEdit::Retire(main)),
-        // Another machine takes the place of one that goes on running.
+        // The node gets the address of another machine, while its old machine continues to run.
         _ => Fault::File(FileEdit::Readdress(vec![stream.pick(replaceable)?.clone()])),
     };
     Some((fault, lasts_ms))

@@ -3,8 +3,8 @@
 //! An invariant can use the whole state of the world, including facts that no observation reports. Of the plan it knows only
 //! the step that just took effect.
 //!
-//! Damage that a fault does is no violation. But a step must not take away what a fault has left, unless the fault came after
-//! the observation by which the step was judged.
+//! Damage that a fault does is not a violation. But a step must not interrupt the services that still work after a fault. The
+//! exception is a fault that came after the observation for the step's safety check.
 
 #[cfg(test)]
 mod tests;
@@ -214,8 +214,8 @@ impl fmt::Display for Violation {
 #[derive(Debug)]
 pub(crate) struct AppliedStep<'a> {
     pub(crate) step: &'a Step,
-    /// What the cluster offered when the safety of the step was judged. Anything that came up later was unknown then. `None`:
-    /// the step was not judged, so it must take away nothing that exists.
+    /// The cluster's working services at the step's safety check. The check could not know about services that came up later.
+    /// `None`: the step had no safety check, so it must not interrupt any service.
     pub(crate) seen: Option<Standing>,
     pub(crate) before: Standing,
     pub(crate) after: Standing,

@@ -35,8 +35,8 @@ pub struct Report {
     pub faults: u64,
     /// The number of steps that changed something in these runs.
     pub steps: u64,
-    /// The number of runs that ended with a complete cluster. Changes that the run without faults could not make either do not
-    /// count.
+    /// The number of runs that ended with a complete cluster. Changes that are also left after the run without faults are
+    /// ignored.
     pub converged: u64,
     /// The number of runs in which faults destroyed so much of etcd's data that only a backup helps, and the plan said so.
     pub lost: u64,
@@ -44,8 +44,8 @@ pub struct Report {
     pub violations: Vec<Found>,
     /// The number of rounds of plan and apply after the last fault, in the worst run.
     pub worst_rounds: usize,
-    /// The longest time in the worst run with too few healthy voters of etcd, in milliseconds. Too few means fewer than the
-    /// cluster had, or has since got, up to the wanted number. Faults take voters away too.
+    /// The longest time in the worst run during which etcd had too few healthy voters, in milliseconds. The target is the highest
+    /// number of voters so far, but at most the wanted number. Voters that a fault has stopped count as missing too.
     pub longest_below_full_ms: u64,
     /// The longest time in the worst run without an apiserver that answers, in milliseconds.
     pub longest_without_api_ms: u64,
@@ -61,8 +61,8 @@ pub struct Calm {
     pub critical_millis: u64,
     /// The steps of the critical path. Each of them waits for the one before.
     pub critical_path: Vec<String>,
-    /// The longest time with too few healthy voters of etcd, in milliseconds. Too few means fewer than the cluster had, or has
-    /// since got, up to the wanted number.
+    /// The longest time during which etcd had too few healthy voters, in milliseconds. The target is the highest number of voters
+    /// so far, but at most the wanted number.
     pub below_full_ms: u64,
     /// The longest time without an apiserver that answers, in milliseconds.
     pub without_api_ms: u64,
@@ -73,7 +73,7 @@ pub struct Calm {
     /// The number of `PodDisruptionBudget`s that protect these pods. `None`: the pods were not observed.
     #[serde(default)]
     pub budgets: Option<usize>,
-    /// Changes that are left at the end, because they wait for something that no run can do.
+    /// Changes that are left at the end, because they wait for a condition that no run can fulfil.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left: Vec<Waiting>,
 }
@@ -280,7 +280,7 @@ fn round(sim: &mut Simulation, after_ms: u64, on_event: scenario::EventObserver<
 /// cluster one by one.
 const MAX_ROUNDS: usize = 8;
 
-/// The changes that wait for something that no run can do, after all other changes were made.
+/// Returns the changes that are left after all possible changes were made. They wait for a condition that no run can fulfil.
 fn changes_that_wait(sim: &mut Simulation) -> Vec<Waiting> {
     for _ in 0..MAX_ROUNDS {
         match round(sim, 1_000, &mut |_| {}) {

@@ -26,12 +26,12 @@ pub(super) struct Controller {
     pub(super) steps_without_lease: BTreeSet<StepAt>,
     /// When the hosts were observed for the last judgement of a step's safety, in milliseconds since the world began.
     pub(super) seen_ms: u64,
-    /// What the cluster offered at the observation of `seen_ms`.
+    /// The cluster's working services at the observation of `seen_ms`.
     pub(super) seen: Standing,
     /// When the hosts were observed for the plan, in milliseconds since the world began.
     pub(super) planned_ms: u64,
     pub(super) steps: StepTracker,
-    /// The time at which the executor wants to be woken next. A new wish replaces the earlier one.
+    /// The time at which the executor has to be woken next. A new time replaces the earlier one.
     pub(super) wake: Option<u64>,
     /// The time until which a fault pauses the controller, in milliseconds since the world began.
     pub(super) paused_until: u64,

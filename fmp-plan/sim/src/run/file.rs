@@ -22,7 +22,7 @@ pub(crate) struct ClusterFile {
 }
 
 impl ClusterFile {
-    /// Returns a file without changes. `case` is the cluster that its text describes.
+    /// Wraps a `cluster.toml` that no fault has edited yet. `case` is the cluster that its text describes.
     pub(crate) const fn new(text: String, profiles: Arc<Profiles>, case: Arc<Case>) -> Self {
         Self { text, profiles, case, edits: BTreeMap::new(), is_unread: false }
     }
@@ -66,7 +66,7 @@ impl Simulation {
         }
     }
 
-    /// Lets a new process read the file if no other process is working. Otherwise the lease would refuse the new process
+    /// Reads the file again for a new process, if no other process is working. Otherwise the lease would refuse the new process
     /// anyway. A file with mistakes is refused too, and the last valid version remains in use.
     pub(super) fn read_file(&mut self) {
         let is_read =

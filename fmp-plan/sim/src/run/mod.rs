@@ -104,7 +104,7 @@ pub struct Counts {
 /// A simulation: the world with the controllers that change it.
 #[derive(Debug)]
 pub struct Simulation {
-    /// The cluster that is wanted by the process that acts now.
+    /// The specification of the process whose event is being handled.
     pub(crate) case: Arc<Case>,
     /// The cluster that new processes want.
     wanted: Arc<Case>,
@@ -152,7 +152,7 @@ pub struct Simulation {
     pub(crate) news: Option<Vec<Progress>>,
     /// A line for each thing that happened. `None` if no trace is kept.
     pub(crate) trace: Option<Vec<String>>,
-    /// Changes that wait for something that no run can do. If only these are left, the simulated run counts as complete.
+    /// Changes that wait for a condition that no run can fulfil. If only these are left, the simulated run counts as complete.
     pub(crate) permanent_waits: BTreeSet<Waiting>,
 }
 
@@ -208,7 +208,8 @@ impl Simulation {
         self.done_steps = round::DoneSteps::default();
     }
 
-    /// Lets a process act that wants the cluster of `case`. Another process may have read another version of `cluster.toml`.
+    /// Switches the world and the invariants to the specification in `case`. Each process may have read a different version of
+    /// `cluster.toml`.
     fn act_for(&mut self, case: &Arc<Case>) {
         if !Arc::ptr_eq(case, &self.case) {
             self.world.follow_cluster_file(&case.spec);
@@ -428,7 +429,7 @@ impl Simulation {
         self.queue = Queue::default();
     }
 
-    /// What the cluster offers to its users now.
+    /// The cluster's services that work now.
     pub(crate) fn standing(&self) -> Standing {
         self.world.standing(&self.case.spec)
     }

@@ -26,7 +26,7 @@ pub(super) struct SentCommand {
     plan: Arc<Plan>,
     cx: Context,
     node: Option<NodeName>,
-    /// How often the command's host had booted when the command was sent.
+    /// How many times the command's host had booted when the command was sent.
     boots: u32,
     fate: Fate,
     /// When the hosts were observed for the safety judgement of the step, in milliseconds since the world began.
@@ -34,7 +34,8 @@ pub(super) struct SentCommand {
     /// When the hosts were observed for the plan, in milliseconds since the world began. The planner checks the versions of
     /// programs at this time.
     planned_ms: u64,
-    /// What the cluster offered at the observation of `seen_ms`. `None`: the step interrupts nothing, so it was not judged.
+    /// The cluster's working services at the observation of `seen_ms`. `None`: the step interrupts nothing, so it had no safety
+    /// check.
     seen: Option<Standing>,
     /// The epoch of a newer run that already had the lease when the command was sent.
     overtaken: Option<u64>,
@@ -143,7 +144,7 @@ impl Simulation {
         }
     }
 
-    /// Lets a command take effect on its host.
+    /// Applies a command on its host.
     pub(super) fn execute_command(&mut self, command: u64) {
         let Some(command) = self.sent_commands.remove(&command) else { return };
         let SentCommand { who, at, case: _, plan, cx, node, boots, fate, seen_ms, planned_ms, seen, overtaken } =

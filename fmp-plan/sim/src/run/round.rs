@@ -49,12 +49,12 @@ pub(super) struct Planned {
     observed: Box<Observed>,
     /// When the hosts were observed for the plan, in milliseconds since the world began.
     seen_ms: u64,
-    /// What the cluster offered at this observation.
+    /// The cluster's working services at this observation.
     seen: world::Standing,
 }
 
 impl Simulation {
-    /// Lets a process observe the cluster at the beginning of a round. `None` starts a new process.
+    /// Makes a process observe the cluster at the beginning of a round. `None` starts a new process.
     pub(super) fn begin_round(&mut self, process: Option<Box<Process>>) {
         let process = process.unwrap_or_else(|| {
             self.read_file();
@@ -63,8 +63,8 @@ impl Simulation {
         self.observe_for_round(process);
     }
 
-    /// Lets a person start a process, read its plan, and confirm the plan after this time. What the process has read and seen
-    /// may be outdated by then.
+    /// Simulates a user who starts a process, reads its plan, and confirms the plan after this time. The process's file and
+    /// observation may be outdated by then.
     pub(crate) fn begin_with_late_confirmation(&mut self, after_ms: u64) {
         self.read_file();
         let process = self.new_process(Approval::FirstPlan, Rounds::One);
@@ -274,7 +274,7 @@ impl Simulation {
             paused_until: 0,
         };
         self.controllers.insert(who, controller);
-        // After this event the lease says again when it has to be renewed.
+        // The lease client answers this event with the time of its next renewal.
         self.handle_lease_event(who, LeaseEvent::Started);
         self.deliver_event(who, Event::Started);
     }

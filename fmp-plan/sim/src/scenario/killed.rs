@@ -47,7 +47,7 @@ pub(super) fn check_death_at_each_step(mut start: impl FnMut(u64) -> Simulation,
             sim.dies(Death { at, last });
             let (converged, _) = play::play_until_converged(&mut sim, &mut |_| {});
             assert_eq!(sim.violations(), [], "{when}");
-            // A run with another seed may lose one answer less and so need one command less. Then the last command never comes.
+            // With another seed the run may lose fewer answers and so send fewer commands. Then it never reaches command `steps`.
             let died = sim.landed() >= at || at == steps;
             assert!(converged && died, "{when}");
             check(&sim, &when);

@@ -15,10 +15,10 @@ use super::{
 };
 use crate::{World, invariant::Invariants, random::Stream, testing::LOCK};
 
-/// How often a step is retried.
+/// How many times a step is retried.
 const RETRIES: usize = 4;
 
-/// What a plan leaves behind: the steps and changes of the next plan, and the saved snapshots of etcd.
+/// The result of a plan: the steps and changes of the next plan, and the saved snapshots of etcd.
 type End = Result<(Vec<Step>, Vec<Waiting>, Vec<String>), Vec<String>>;
 
 impl RandomOrderRun<'_> {

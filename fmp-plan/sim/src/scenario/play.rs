@@ -230,8 +230,7 @@ fn add_user_changes(world: &mut World, drawn: &Drawn, (deck, seed): (Deck, u64))
     }
 }
 
-/// Lets people start controllers again and again while faults come and go. Returns `true` if neither changes nor faults are
-/// left.
+/// Starts controllers repeatedly while faults come and go. Returns `true` if neither changes nor faults are left.
 fn play_under_faults(sim: &mut Simulation, until_ms: u64, on_event: EventObserver<'_>) -> bool {
     while sim.now_ms() < until_ms && sim.counts.ticks < MAX_EVENTS {
         let goes_on = sim.tick();
@@ -306,8 +305,8 @@ pub(crate) fn play_until_converged(sim: &mut Simulation, on_event: EventObserver
     (false, rounds)
 }
 
-/// Whether the plan says what helps after a quorum of etcd's members has lost its data. This is either a backup, or a person's
-/// consent that says that the machine of a retired main is destroyed.
+/// Whether the plan names a remedy after a quorum of etcd's members has lost its data. The remedy is a backup, or a consent that
+/// declares the machine of a retired main destroyed.
 fn plan_names_remedy(sim: &Simulation) -> bool {
     let Ok(plan) = sim.case.plan(&sim.world.observe(&sim.case.questions)) else { return false };
     let leaving = || sim.case.spec.retired.keys();

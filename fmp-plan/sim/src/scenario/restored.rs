@@ -68,7 +68,7 @@ fn an_interrupted_restore_leaves_no_empty_etcd() {
     }
 }
 
-/// A restored member has data, but has never told the others its name. So etcd says that it has never started.
+/// A restored member has data, but has not published its name yet. So etcd reports that the member has never started.
 #[test]
 fn a_main_that_is_replaced_between_the_restore_and_its_first_start_joins_again() {
     let (mut sim, saved) = lost_cluster(1);

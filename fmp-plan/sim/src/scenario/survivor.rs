@@ -1,4 +1,5 @@
-//! Tests in which two of three mains lose etcd's data for good. etcd can then go on with the data of the third main, by a consent.
+//! Tests in which two of three mains permanently lose etcd's data. With a consent, etcd can then continue with the data of the
+//! third main.
 
 use std::sync::Arc;
 
@@ -36,7 +37,7 @@ fn check_objects_kept(sim: &Simulation) {
     assert!(sim.world.has_field(COREDNS, USER_FIELD), "{}", trace_text(sim));
 }
 
-/// Checks that no run continues without the consent that the plan asks for, and that all mains are voters again with it.
+/// Checks that no run continues without the consent that the plan asks for. With the consent, all mains must become voters again.
 #[track_caller]
 fn check_recovery(mut sim: Simulation) {
     run_repeatedly(&mut sim);
@@ -100,7 +101,7 @@ fn mains_that_come_back_with_their_data_are_not_given_up() {
     check_objects_kept(&sim);
 }
 
-/// One of the lost mains comes back with its data when etcd has already gone on without it.
+/// One of the lost mains comes back with its data after a new etcd has started without it.
 #[test]
 fn a_main_that_comes_back_late_does_not_vote() {
     let mut sim = complete_cluster("ssh");
@@ -144,8 +145,8 @@ fn one_consent_is_enough_after_a_killed_run() {
     check_death_at_each_step(start, |sim, when| assert!(sim.world.has_field(COREDNS, USER_FIELD), "{when}"));
 }
 
-/// The step is killed after each of its changes, or the main loses its power there and starts again. The next plans go on without
-/// another consent. The objects of a member that was never ready are lost.
+/// The step is killed after each of its changes, or the main loses its power there and starts again. The next plans continue
+/// without another consent. The objects of a member that was never ready are lost.
 #[test]
 fn etcd_goes_on_after_an_interruption_in_the_middle_of_the_step() {
     for was_ready in [true, false] {

@@ -90,7 +90,7 @@ pub struct Shape {
 const PROFILES_WITH_ONE_CHANGE: [(&str, &str); 3] =
     [("audit", "audit-max-age-days = 7"), ("quota", "etcd-quota-bytes = 4294967296"), ("pods", "max-pods = 200")];
 
-/// A profile that moves etcd's data to another directory. FMP must not do this in a living cluster.
+/// A profile that moves etcd's data to another directory. FMP must not do this in a running cluster.
 const PROFILE_WITH_MOVED_ETCD: (&str, &str) = ("moved", "directories.etcd = \"/data/etcd\"");
 
 /// The profiles of FMP, and those of `PROFILES_WITH_ONE_CHANGE` and `PROFILE_WITH_MOVED_ETCD`.

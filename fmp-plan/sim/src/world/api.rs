@@ -60,8 +60,8 @@ impl World {
         [KUBELET, CONTAINERD].iter().all(|unit| host.answers(unit)) && Self::has_network(host)
     }
 
-    /// Lets each kubelet that reaches the API update its Node. A kubelet creates its Node only when it starts: if the Node is
-    /// deleted later, the kubelet goes on without one
+    /// Makes each kubelet that reaches the API update its Node. A kubelet creates its Node only when it starts: if the Node is
+    /// deleted later, the kubelet continues without one
     /// ([`registerWithAPIServer`](https://github.com/kubernetes/kubernetes/blob/v1.29.15/pkg/kubelet/kubelet_node_status.go)).
     pub(crate) fn register_nodes(&mut self) {
         let api = self.ready_apiservers();
@@ -88,7 +88,8 @@ impl World {
         }
     }
 
-    /// Notes for each client of the API that has just reached it from which etcd it gets changes.
+    /// Records the current etcd for each client that has reached the API for the first time. The client's watch depends on the
+    /// revisions of this etcd.
     fn begin_to_watch(&mut self, api: Option<&balancer::ReadyApiservers>) {
         let Some(etcd) = &self.etcd else { return };
         for host in self.hosts.values_mut().filter(|host| host.can_reach_api(api)) {
@@ -100,8 +101,8 @@ impl World {
         }
     }
 
-    /// A client of the API that waits for changes of an earlier etcd, with its node. It asks for changes after a revision that the
-    /// present etcd has not reached, so it hears of none. Only a restart ends this.
+    /// Finds a client of the API whose watch began with an earlier etcd. Returns its node and its unit. The client waits for a
+    /// revision that the present etcd has not reached, so it gets no events until it restarts.
     pub(crate) fn client_of_earlier_etcd(&self) -> Option<(&NodeName, &str)> {
         let etcd = self.etcd.as_ref()?;
         let waits_in_vain = |unit: &&str, host: &Host| {

@@ -29,7 +29,7 @@ const KUBELET_CLIENT: &str = "/var/lib/kubelet/pki/kubelet-client.crt";
 /// The certificate that the apiserver shows to etcd.
 const CLIENT: &str = "/etc/kubernetes/pki/apiserver-etcd-client.crt";
 
-/// What a node's kubelet has to know to connect to an apiserver, and the reverse.
+/// The data that decides whether a kubelet and an apiserver trust each other.
 #[derive(Debug)]
 pub(super) struct ApiserverIdentity {
     /// The key identifier of the authority that signed the apiserver's certificate.
@@ -74,7 +74,8 @@ impl Host {
 }
 
 impl World {
-    /// What these mains' apiservers show and trust, if a cluster has had several authorities.
+    /// The signer and the trusted authorities of each apiserver on these mains. Empty unless the cluster has had several
+    /// authorities.
     pub(super) fn identities_of_apiservers(&self, mains: &[&Host]) -> Vec<ApiserverIdentity> {
         let identity = |host: &&Host| {
             let signer = host.files.get(APISERVER_SERVER)?.content.certificate()?.signer.clone();

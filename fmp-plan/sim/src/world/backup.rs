@@ -22,7 +22,7 @@ use super::{
     managers::Managers,
 };
 
-/// The units of a main that a restore stops. They know objects of the lost etcd.
+/// The units of a main that a restore stops. They have cached objects of the lost etcd.
 const CONTROL_PLANE: [&str; 4] = [ETCD, APISERVER, "kube-controller-manager.service", "kube-scheduler.service"];
 
 /// The content of a backup: the values that all mains share, and the objects of the API.

@@ -16,7 +16,8 @@ use super::{World, authorities::ApiserverIdentity, files::File, host::Host};
 pub(crate) struct ReadyApiservers {
     pub(crate) part: u8,
     addresses: Vec<Ipv4Addr>,
-    /// What decides whether a node's programs and the apiservers accept each other. Empty if all do.
+    /// The signer and the trusted authorities of each apiserver. Empty if the cluster never had several authorities, because then
+    /// all programs trust each other.
     identities: Vec<ApiserverIdentity>,
 }
 

@@ -36,10 +36,10 @@ pub(crate) struct EtcdCluster {
     /// How many earlier etcds of these hosts were lost with all their data.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) lost_before: u32,
-    /// How often an empty etcd has replaced one with data. Each time the revisions begin anew.
+    /// How many times an empty etcd has replaced one with data. Each time the revisions start again from the beginning.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) emptied: u32,
-    /// The highest number under which a host's ledger notes this etcd.
+    /// The highest number that any host's ledger has recorded for this etcd.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) noted: u32,
     /// Alarms whose members were removed. Only a person clears them.
@@ -304,7 +304,7 @@ impl World {
         Some(member.id.clone())
     }
 
-    /// Writes the file that marks a member as born, and deletes the member's permit, once the member belongs to a quorum.
+    /// Writes the file `etcd-born` and deletes the permit file of each member that belongs to a quorum.
     pub(crate) fn mark_born_members(&mut self) {
         let quorum = self.quorum_part();
         if quorum.is_none() || !self.has_leader() {
@@ -328,8 +328,8 @@ impl World {
         }
     }
 
-    /// Ends the etcd processes of removed members. Such a process ends only when it can reach the quorum, which tells it about
-    /// the removal.
+    /// Ends the etcd processes of removed members. Such a process ends only when it can reach the quorum, because only then does
+    /// it learn of the removal.
     pub(crate) fn end_removed_members(&mut self) {
         let Some(part) = self.quorum_part() else { return };
         let is_out = |(_, host): &(&NodeName, &Host)| {
@@ -358,7 +358,7 @@ impl World {
         }
     }
 
-    /// Lets the member on a main tell the others its name. Only then etcd calls it started.
+    /// Publishes the name of the member on a main. etcd reports a member as started only after that.
     fn publish_member(&mut self, node: &NodeName) {
         let data = self.hosts.get(node).and_then(|host| host.etcd_data.as_ref());
         let members = self.etcd.iter_mut().flat_map(|etcd| etcd.members.values_mut());

@@ -47,7 +47,7 @@ pub enum WorldEvent {
         /// Hosts that show that the lost etcd was alive. Empty if that etcd had stored nothing.
         shown_by: BTreeSet<NodeName>,
     },
-    /// An etcd ended, and a new one went on with the data of one of its members.
+    /// An etcd was replaced by a new one that has the data of one of its members.
     Reduced {
         /// The name of the etcd that ended, as in [`Lost`](Self::Lost).
         etcd: String,

@@ -1,4 +1,4 @@
-//! The authorities that simulated apiservers publish for extensions of the API. They only ever add some.
+//! The authorities that simulated apiservers publish for extensions of the API. Apiservers never remove an authority.
 
 use std::collections::BTreeSet;
 
@@ -37,7 +37,8 @@ impl World {
             .collect()
     }
 
-    /// Lets each apiserver that answers add its authorities. A cluster that has had only its first authorities has no note about them.
+    /// Publishes the authorities of each apiserver that answers. The world stores nothing as long as the cluster has had only its
+    /// first authorities.
     pub(crate) fn publish_authorities(&mut self) {
         let present = self.authorities_of_apiservers();
         if !self.objects.contains_key(EXTENSION_TRUST) && present.len() <= PUBLISHED.len() {

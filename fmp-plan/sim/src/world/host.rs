@@ -27,7 +27,7 @@ use super::{
 pub(crate) struct Host {
     pub(crate) main: bool,
     pub(crate) power: Power,
-    /// How often the machine has lost its power. Each loss ends all its processes.
+    /// How many times the machine has lost its power. Each loss ends all its processes.
     pub(crate) boots: u32,
     /// The machine's number, which also stands for its host key. It stays the same when the node is renamed.
     pub(crate) machine: u64,
@@ -173,7 +173,7 @@ impl Host {
         self.files.get("/var/lib/fmp/cluster-id").and_then(File::text).map(str::trim_end)
     }
 
-    /// Whether the machine was part of a living cluster: its etcd member was ready once, or its kubelet starts at boot.
+    /// Whether the machine was part of a running cluster: its etcd member was ready once, or its kubelet starts at boot.
     pub(crate) fn has_joined(&self) -> bool {
         let starts = |unit: &Unit| unit.enabled;
         self.files.contains_key(ETCD_BORN) || self.units.get(KUBELET).is_some_and(starts)

@@ -1,4 +1,4 @@
-//! What `fmp-host renew` does on simulated hosts while time passes and nobody runs FMP.
+//! Simulates `fmp-host renew` on hosts while time passes between runs of FMP.
 
 use fmp_core::{
     NodeName,

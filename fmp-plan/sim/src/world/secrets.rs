@@ -28,7 +28,7 @@ impl Host {
 }
 
 impl World {
-    /// The keys that have encrypted the Secrets in etcd. Clusters that never had a later key have no note about them.
+    /// The keys that have encrypted the Secrets in etcd. The world stores them only after the cluster has had a later key.
     pub(crate) fn stored_secrets(&self) -> KeyUses {
         let noted = self.objects.get(STORED_SECRETS).and_then(ObjectSeen::answer);
         noted.unwrap_or_else(|| KeyUses { by_key: [(KeyNumber::FIRST, 1)].into(), ..KeyUses::default() })
@@ -39,7 +39,7 @@ impl World {
         self.stored_secrets().to_object()
     }
 
-    /// Lets each apiserver that answers store a Secret, and reports those that can't read all Secrets.
+    /// Makes each apiserver that answers store a Secret, and reports those that can't read all Secrets.
     pub(crate) fn store_secrets(&mut self) {
         let has_later_key = |host: &Host| host.running_keys_for_secrets() != [KeyNumber::FIRST];
         if !self.objects.contains_key(STORED_SECRETS) && !self.mains().any(|(_, host)| has_later_key(host)) {
@@ -63,7 +63,7 @@ impl World {
         self.objects.insert(STORED_SECRETS.to_owned(), stored.to_object());
     }
 
-    /// Lets a main come back as it was in an earlier world. Its apiserver stores a Secret with the key that it had then.
+    /// Restores a main to its state in an earlier world. Its apiserver stores a Secret with the key that it had then.
     #[cfg(test)]
     pub(crate) fn bring_back(&mut self, main: &NodeName, earlier: &Self) {
         self.hosts.insert(main.clone(), earlier.hosts[main].clone());

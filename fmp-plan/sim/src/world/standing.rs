@@ -1,10 +1,10 @@
-//! What a cluster still offers to its users. No step may reduce this more than the safety rules allow.
+//! The services of a cluster that still work. No step may reduce them more than the safety rules allow.
 
 use fmp_core::{NodeName, spec::Spec};
 
 use super::World;
 
-/// What a cluster offers to its users at one moment.
+/// The services of a cluster that work at one moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Standing {
     /// Whether a majority of etcd's voters reach each other.
@@ -24,7 +24,7 @@ pub struct Standing {
 }
 
 impl World {
-    /// What the cluster offers now. Nodes that `spec` retires do not count.
+    /// Returns the services that work now. Nodes that `spec` retires do not count.
     pub fn standing(&self, spec: &Spec) -> Standing {
         let quorum = self.quorum_part();
         let apiservers = self.ready_apiservers();
@@ -63,8 +63,8 @@ impl World {
 
     /// Whether so many voters have lost their data that the remaining ones can't form a quorum. Then only a backup or a consent helps.
     ///
-    /// An etcd that never had a quorum has nothing to lose, unless it took the place of one that did: a first member may start late,
-    /// when the others have already lost their data. Hosts still show that the cluster was alive.
+    /// An etcd that never had a quorum has no data to lose. The exception is an etcd that replaced one with a quorum, because
+    /// hosts still show that the cluster was alive. This happens if a first member starts after the others have lost their data.
     pub fn has_lost_its_data(&self) -> bool {
         let Some(etcd) = &self.etcd else { return false };
         let voters = || etcd.members.values().filter(|member| !member.learner);
@@ -76,7 +76,7 @@ impl World {
         (etcd.has_lived || etcd.lost_before > 0) && kept < voters().count() / 2 + 1
     }
 
-    /// How often a host has lost its power. Each loss ends all its processes.
+    /// How many times a host has lost its power. Each loss ends all its processes.
     pub(crate) fn boots(&self, node: &NodeName) -> u32 {
         self.hosts.get(node).map_or(0, |host| host.boots)
     }

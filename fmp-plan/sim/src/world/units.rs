@@ -50,8 +50,7 @@ pub(crate) struct Running {
     /// For a kubelet: whether it has registered its Node since the start.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) registered: bool,
-    /// For a client of the API that waits for changes: how often an empty etcd had taken the place of another one when the
-    /// client first reached the API.
+    /// For a client that watches the API: the value of the etcd's counter `emptied` when the client first reached the API.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) watched_etcd: Option<u32>,
     /// The time at which the unit answers, in milliseconds since the world began. `None` until the world has computed this
