@@ -105,8 +105,8 @@ pub enum Action {
         /// The peer URL of each first member.
         members: BTreeMap<NodeName, String>,
     },
-    /// Starts a new etcd whose only member has the data of this main. The other members of the earlier etcd are gone, so that
-    /// it can't get a quorum again.
+    /// Starts a new etcd whose only member has the data of this main. The other members of the earlier etcd are gone, so the
+    /// earlier etcd can't get a quorum again.
     ContinueEtcd {
         /// The peer URL of this main's member.
         peer_url: String,
@@ -302,7 +302,7 @@ pub enum Action {
         /// The number of this key.
         key: KeyNumber,
     },
-    /// Lets extensions of the API, such as metrics-server, forget the authorities that were replaced.
+    /// Removes replaced authorities from those that extensions of the API, such as metrics-server, trust.
     ForgetAuthorities {
         /// The number of authorities that are left for certificates of clients.
         kubernetes: usize,

@@ -1,8 +1,8 @@
 //! Writes plans to files and reads them: JSON with a seal, which is a digest of the plan.
 //!
-//! The code does without `serde_json::Value`, since any dependency could switch on a feature that changes the order of its
-//! keys. A [`Plan`] in memory has the structure of format 1, but contains facts and reasons also as data. The module `format2`
-//! has the structure of format 2.
+//! The code does not use `serde_json::Value`, since any dependency could switch on a feature that changes the order of its keys.
+//! A [`Plan`] in memory has the structure of format 1, but contains facts and reasons also as data. The module `format2` has the
+//! structure of format 2.
 
 mod format2;
 
@@ -109,8 +109,7 @@ fn write_sealed(format: u32, plan: &impl Serialize, mut out: impl Write) -> io::
 
 /// Reads a plan that [`write()`] wrote, in any of the [`FORMATS`].
 ///
-/// # Errors
-/// Fails if the text was cut off or edited, has another format, or contains unknown fields.
+/// # Errors Fails if the text was truncated or edited, has another format, or contains unknown fields.
 pub fn read(text: &str) -> Result<Plan, CodecError> {
     let OnlyFormat { format } = serde_json::from_str(text).map_err(codec_error)?;
     let plan = match format {

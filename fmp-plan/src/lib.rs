@@ -113,7 +113,7 @@ fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread) {
     plan.consents.extend(consents);
     block_too_early_keys(sides, obstacles, &mut deltas);
     deltas.iter_mut().for_each(|delta| block_if_unsafe(sides, &nodes, delta));
-    // A unit that is held back may hold back an apiserver, and then other units must not become newer than this apiserver.
+    // Blocking one unit may block an apiserver. Other units must then not become newer than this apiserver, so the check repeats.
     let mut held_files = expand::HeldFiles::new();
     while versions.changes() && block_too_new_units(sides, &versions, &mut deltas) {
         expand::hold_back(sides, &mut deltas, &mut held_files);
@@ -183,7 +183,7 @@ fn changed_member(work: &Work) -> Option<&NodeName> {
     work.disrupts.iter().find_map(|what| if let Capability::Membership(node) = what { Some(node) } else { None })
 }
 
-/// Blocks changes of units that can't change to the keys in `cluster.toml` yet. Their files are blocked too: after a power cut, a
+/// Blocks the changes of units that may not use the keys in `cluster.toml` yet. Their files are blocked too: after a power cut, a
 /// unit would start with them.
 fn block_too_early_keys(sides: Sides<'_>, obstacles: Vec<safety::KeyObstacle>, deltas: &mut [Delta]) {
     for safety::KeyObstacle { units, until } in obstacles {

@@ -45,7 +45,7 @@ pub(crate) fn add(plan: &mut Plan, sides: Sides<'_>) {
         return;
     };
     let has_backups = sides.spec.backup.is_some() && matches!(host.files.get(&unit_file(BACKUP)), Some(Fact::Known(_)));
-    // A new member may be the way out of a full disk, so it does not wait for a snapshot that has no room.
+    // Adding a member may be the fix for a full disk. So the change does not wait for a snapshot that would not fit.
     if before == RiskyChange::Members && !has_backups && savers.iter().all(|(_, _, has_room)| !has_room) {
         plan.notes.push(Note { about: "etcd".to_owned(), what: NO_ROOM.to_owned() });
         return;
@@ -114,8 +114,8 @@ fn runs_wanted(sides: Sides<'_>, main: &NodeName, unit: &str, program: &str) -> 
     read.keys().any(|path| is_program(path)).then(|| read.contains_key(&**path))
 }
 
-/// The mains that can save the state of etcd, each with whether it has room for a snapshot: their members have all data and are not
-/// changed by this plan. While etcd has no quorum, there is none.
+/// The mains that can save the state of etcd, each with whether it has room for a snapshot. A main qualifies if its member has
+/// all data and this plan does not change the member. The list is empty while etcd has no quorum.
 fn savers<'a>(plan: &Plan, sides: Sides<'a>) -> Vec<(&'a NodeName, &'a Host, bool)> {
     let Some(etcd) = sides.observed.etcd.known() else { return Vec::new() };
     let changes = |main: &NodeName| {
@@ -145,13 +145,13 @@ fn nodes_with_changing_members(plan: &Plan) -> BTreeSet<NodeName> {
 
 /// Whether the step has to wait for the snapshot. `nodes` are those whose members change.
 fn is_risky(step: &Step, before: RiskyChange, nodes: &BTreeSet<NodeName>) -> bool {
-    // Files of a unit of disruption are taken up at the next start of their programs, also after a power failure.
+    // Programs read the files of a unit of disruption at their next start, which a power failure can cause too.
     let interrupts = step.unit.is_some() || !step.disrupts.is_empty();
     // The start of a program that is down interrupts nothing, but its new version may write at once.
     let writes = || WRITERS.iter().any(|(unit, _)| step.action.starts() == Some(*unit));
     match before {
         RiskyChange::Upgrade => interrupts || writes(),
-        // If the snapshot fails, a main that leaves has not begun to.
+        // All disruptive steps of a leaving main wait, so that the main is unchanged if the snapshot fails.
         RiskyChange::Members => interrupts && step.node().is_some_and(|node| nodes.contains(node)),
     }
 }

@@ -1,4 +1,4 @@
-//! A fresh install: what is planned for machines that hold nothing.
+//! Tests the plan of a first installation on empty machines.
 
 #![expect(clippy::unwrap_used, reason = "an unexpected error makes a test fail")]
 
@@ -18,7 +18,7 @@ fn spec() -> Spec {
     spec::parse("cluster.toml", CLUSTER, &Profiles::shipped()).unwrap()
 }
 
-/// Nothing exists, and that is known.
+/// An observation in which everything is known to be absent.
 fn nothing(spec: &Spec) -> Observed {
     let hosts = spec.nodes.keys().map(|name| (name.clone(), Fact::Absent)).collect();
     Observed {
@@ -47,7 +47,7 @@ fn planned(spec: &Spec, observed: &Observed) -> Plan {
 fn a_fresh_install_is_told_in_one_page_a_role() {
     let spec = spec();
     let text = render::text(&planned(&spec, &nothing(&spec)));
-    // What all nodes have comes after the cluster's own.
+    // The text lists the cluster's steps first, and then the steps that all nodes share.
     let (cluster, nodes) = text.split_at(text.find("  7 nodes alike").unwrap());
     insta::assert_snapshot!("a_fresh_install_of_the_cluster", cluster);
     insta::assert_snapshot!("a_fresh_install_of_nodes", nodes);

@@ -200,7 +200,7 @@ impl Action {
             Self::StartEtcdLearner { members } => {
                 Description { disrupts: Disrupts::Membership, ..first_start_description(members, Awaits::Unit(ETCD)) }
             }
-            // Without a quorum etcd serves nobody, so this step interrupts nothing.
+            // Without a quorum etcd serves no client, so this step interrupts nothing.
             Self::ContinueEtcd { peer_url } => Description {
                 rereads: Some(ETCD),
                 awaits: Awaits::Voter,
@@ -216,7 +216,7 @@ impl Action {
             Self::AddEtcdLearner { peer_url } | Self::PromoteEtcdLearner { peer_url } => {
                 Description { peer_urls: vec![peer_url], changes: vec![Change::EtcdMember(peer_url)], ..of_etcd() }
             }
-            // The next observation does not show it, since a snapshot is no part of the wanted cluster.
+            // This action lists no changes, since a snapshot is not a resource and observations don't show it.
             Self::SaveEtcd { .. } => Description { place: Place::Api, ..one() },
             Self::ImportImage { reference, .. } | Self::PullImage { reference, .. } => Description {
                 changes: vec![Change::Image(reference)],

@@ -59,7 +59,8 @@ pub(super) fn delta(sides: Sides<'_>, host: &HostView<'_>, wanted: &Certificate)
     let mut facts = host.premises(|| FactKey::Certificate { node: host.name.clone(), path: wanted.path.clone() });
     facts.extend(binding.map(|binding| FactKey::Object { key: binding.key.clone() }));
     let task = match binding {
-        // This step comes after the one that applies the binding. Until then, people can use only the present certificate.
+        // The certificate gets its own step, after the step that applies the binding. Until then only the present certificate has
+        // the administrator's rights.
         Some(_) => Task::One(Action::IssueCertificates { certificates: vec![issue] }),
         None => Task::Issue(issue),
     };
@@ -272,7 +273,8 @@ mod tests {
         assert_eq!(ids(&lab.plan()), ["main-1/certificates"], "it has ended");
     }
 
-    /// With Kubernetes 1.29, the administrator belongs to another group. In between, nobody could use the API.
+    /// With Kubernetes 1.29, the administrator moves to another group. A certificate for this group has no rights until the
+    /// group's binding exists.
     #[test]
     fn the_administrator_changes_the_group_only_after_its_binding() {
         const BINDING: &str = "ClusterRoleBinding//kubeadm:cluster-admins";
@@ -291,7 +293,7 @@ mod tests {
         const CERTIFICATE: &str = "main-1/certificate/etc/kubernetes/pki/admin.crt";
         let mut lab = Lab::settled_at("1.28.15", 3, 1);
         lab.want("1.29.15");
-        // The upgrade does not begin, so no new object is applied.
+        // The alarm keeps the upgrade from beginning, so the binding is not applied.
         lab.member(2).alarms.insert("NOSPACE".into());
         let plan = lab.plan();
         assert!(!ids(&plan).contains(&CERTIFICATE), "{:#?}", ids(&plan));

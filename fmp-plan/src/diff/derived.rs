@@ -172,7 +172,7 @@ mod tests {
         testing::{Lab, ids, node, waits},
     };
 
-    /// A cluster where the tables of two living mains were deleted from `cluster.toml`.
+    /// A cluster where the tables of two running mains were deleted from `cluster.toml`.
     fn lab_without_tables_of_mains() -> Lab {
         without_tables_of_mains(Lab::settled(3, 2))
     }

@@ -1,4 +1,4 @@
-//! Lets all Secrets be encrypted again after API servers have changed to another key.
+//! Plans the step that encrypts all Secrets again after API servers have changed to another key.
 
 use fmp_core::{
     graph::Handle,
@@ -18,7 +18,7 @@ use crate::{
 const SECRETS: &str = "secrets";
 
 /// Returns the difference between the keys that have encrypted Secrets and the key that is used. `changing` are the resources
-/// that the plan changes. Only a table under `[keys]` asks for this.
+/// that the plan changes. Returns `None` unless `cluster.toml` has the table `[keys.encryption]`.
 pub(super) fn secrets_of_other_keys(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle]) -> Option<Extra> {
     let keys = sides.spec.keys.named(KeyKind::Encryption)?;
     let blocked = |until: String| Some(Extra::new(None, SECRETS, Delta::Blocked { until }));
@@ -43,7 +43,7 @@ pub(super) fn secrets_of_other_keys(sides: Sides<'_>, deltas: &[Delta], changing
     if let Some((_, id, _)) = apiservers.find(|(handle, ..)| !uses_it(*handle)) {
         return blocked(format!("{id} is settled"));
     }
-    // A main that does not answer has no wanted resources.
+    // A main that does not answer has no wanted resources, so the check above does not cover it.
     let unknown = sides.spec.mains().find_map(|(main, _)| {
         match safety::running_keys(sides.observed, main, KeyKind::Encryption) {
             Fact::Unknown(why) => Some(format!("{main} says which keys its API server has: {why}")),

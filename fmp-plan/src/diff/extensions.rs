@@ -1,4 +1,4 @@
-//! Lets extensions of the API forget the authorities that were replaced.
+//! Removes replaced authorities from those that extensions of the API trust.
 
 use std::collections::BTreeSet;
 
@@ -20,12 +20,13 @@ use crate::{
 const EXTENSION_AUTHORITIES: &str = "extension-authorities";
 
 /// Returns the difference between the authorities that extensions trust and those that `cluster.toml` accepts. `changing` are the
-/// resources that the plan changes. Only a table under `[keys]` asks for this.
+/// resources that the plan changes. Returns `None` unless `[keys]` has a table for the authority of Kubernetes or of the front
+/// proxy.
 pub(super) fn replaced_authorities(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle]) -> Option<Extra> {
     if [KeyKind::Kubernetes, KeyKind::FrontProxy].iter().all(|kind| sides.spec.keys.named(*kind).is_none()) {
         return None;
     }
-    // Without an answer, the next plan has the step.
+    // If the published authorities are unknown, the step is left to the next plan.
     let Fact::Known(ExtensionTrust { published }) = ExtensionTrust::of(sides.observed) else { return None };
     let accepted = [Authority::Cluster, Authority::FrontProxy].map(|first| sides.spec.authorities(first).trusted);
     let keys: Option<BTreeSet<&str>> = accepted
@@ -33,7 +34,7 @@ pub(super) fn replaced_authorities(sides: Sides<'_>, deltas: &[Delta], changing:
         .flat_map(|trusted| trusted.iter())
         .map(|authority| safety::key_of_authority(sides.spec, sides.observed, authority))
         .collect();
-    // An authority that is still to be created has no key. It is no reason to forget another one.
+    // An authority that does not exist yet has no key. As long as a key is missing, no published authority counts as replaced.
     if published.iter().all(|key| keys.as_ref().is_none_or(|keys| keys.contains(key.as_str()))) {
         return None;
     }

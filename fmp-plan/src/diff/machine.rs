@@ -104,7 +104,7 @@ fn owner_of_address<'a>(sides: Sides<'a>, name: &NodeName, node: &Node) -> Optio
         if let Some(host) = observed.host(other) {
             return host.facts.addresses.contains(&node.address);
         }
-        // A machine without a table is not asked. Its Node and its etcd member tell its address.
+        // A machine without a table is not asked. Its address is taken from its Node and its etcd member.
         let seen = observed.api.known().and_then(|api| api.nodes.get(other.as_str()));
         seen.is_some_and(|seen| seen.address == Some(node.address))
             || member.is_some_and(|member| member.name == other.as_str())

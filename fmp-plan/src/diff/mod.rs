@@ -260,7 +260,8 @@ pub(crate) fn extras(
     (extras, notes)
 }
 
-/// Returns what to wait for if a flanneld differs and this plan does not change it. It goes on with the rights that it has.
+/// Returns a condition to wait for if a flanneld unit differs and this plan does not change it. Such a flanneld still needs its
+/// old rights.
 fn waiting_flanneld(desired: &Desired, deltas: &[Delta], changing: &[Handle]) -> Option<String> {
     let is_flanneld = |resource: &Resource| resource.unit().is_some_and(|unit| &*unit.name == FLANNELD);
     let mut units = desired.iter().filter(|(_, _, resource)| is_flanneld(resource));
@@ -320,9 +321,9 @@ fn compare_units(sides: Sides<'_>, deltas: &mut [Delta]) {
     }
 }
 
-/// The changing resources that a unit on the node `name` depends on. The Node counts if it is created, or if an interrupted run
-/// created it beneath a running kubelet. The programs notice later changes of the Node by themselves. While etcd has an alarm, it
-/// stores nothing, so a kubelet that has started may still be waiting to register.
+/// The changing resources that a unit on the node `name` depends on. The Node counts if this plan creates it, or if an
+/// interrupted run created it while the kubelet was running. The programs notice later changes of the Node by themselves. While
+/// etcd has an alarm, it stores nothing, so a kubelet that has started may still be waiting to register.
 fn changed_inputs<'a>(sides: Sides<'a>, name: &NodeName, unit: Handle, deltas: &[Delta]) -> Vec<&'a Resource> {
     let desired = sides.desired;
     let has_alarm = || {

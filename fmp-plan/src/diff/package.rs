@@ -26,8 +26,8 @@ pub(super) fn delta(sides: Sides<'_>, host: &HostView<'_>, wanted: &Package) -> 
     let what = format!("its package of {}", wanted.need);
     match host.state {
         Fact::Unknown(why) => Delta::blocked(host.until_known(&what, why)),
-        // The environment tells which operating system a new machine will have. The step leaves packages alone that are
-        // already installed there.
+        // The environment reports which operating system a new machine will have. The step leaves packages alone that are already
+        // installed there.
         Fact::Absent => match sides.spec.environment.system().and_then(os::named) {
             Some(system) => delta_on_system(host, wanted, (system, Fit::Same), None),
             None => Delta::blocked(host.until_known("its system", NOT_ASKED)),

@@ -185,7 +185,8 @@ pub(super) fn was_read(host: &Host, unit: Option<&str>, what: Holding) -> bool {
     stamps.any(|stamp| paths.iter().flatten().any(|path| stamp.0.contains_key(*path)))
 }
 
-/// Returns why a key can't be created that comes after the key `replaced`. It is first accepted everywhere, and only then used.
+/// Returns a condition to wait for before the successor of the key `replaced` can be created. All hosts must accept a new key
+/// before it is used.
 fn obstacle_to_new_key(spec: &Spec, observed: &Observed, what: Holding, replaced: KeyNumber) -> Option<String> {
     let (kind, number) = (what.kind()?, what.number());
     let KeySet { used, accepted } = spec.keys.of(kind);

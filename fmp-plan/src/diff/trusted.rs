@@ -37,7 +37,7 @@ pub(super) fn delta(sides: Sides<'_>, host: &HostView<'_>, wanted: Trusted) -> D
             None => return Delta::InSync,
         },
     };
-    // A program on a host that does not answer may still show a certificate of an authority that goes.
+    // A program on a host that does not answer may still use a certificate of an authority that is being removed.
     let silent = || safety::silent_host(sides.spec, sides.observed, wanted.kind());
     if let Some(until) = (verb == Verb::Update && is_dropping(sides, host, wanted)).then(silent).flatten() {
         return Delta::blocked(until);
@@ -56,7 +56,7 @@ fn lenders(sides: Sides<'_>, wanted: Trusted) -> Result<Vec<NodeName>, String> {
     for authority in wanted.iter() {
         match sides.trust.holders(authority.holding()) {
             Holders::Held(mains) => all.retain(|main| mains.contains(main)),
-            // The step that creates the authority also brings all others to this main.
+            // The step that creates the authority also copies all other authorities to this main.
             Holders::Nobody { maker } => return Ok(vec![maker.clone()]),
             Holders::Blocked { until } => return Err(until.clone()),
         }

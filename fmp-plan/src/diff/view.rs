@@ -51,7 +51,7 @@ impl<'a> HostView<'a> {
         if self.bare { Vec::new() } else { vec![fact()] }
     }
 
-    /// A condition to wait for: the host can tell what `what` is. `why` is the present error.
+    /// A condition to wait for: the host reports the state of `what`. `why` is the present error.
     pub(crate) fn until_known(&self, what: &str, why: &str) -> String {
         format!("{} says what {what} is: {why}", self.name)
     }

@@ -64,7 +64,7 @@ fn storage_age_problem(
             let evidence = format!("it is {} hours old, and one is made every {every}", age / HOUR_S);
             ("the newest backup in the bucket is too old", evidence)
         }
-        // A main that did not answer may have stored one.
+        // A main that did not answer may have stored a backup.
         None if mains.len() < cluster.spec.mains().count() => return None,
         None => ("the bucket has no backup", format!("no main has stored one in {}", bucket.name)),
     };
@@ -122,7 +122,7 @@ fn age_problem(cluster: &Cluster<'_>, wanted: &Backups, mains: &[(&NodeName, &Ba
             let evidence = format!("it is {} hours old, and one is made every {every}", age / HOUR_S);
             ("the newest backup of the cluster is too old", evidence)
         }
-        // A main that did not answer may have one.
+        // A main that did not answer may have a backup.
         None if mains.len() < cluster.spec.mains().count() => return None,
         None => ("the cluster has no backup", format!("no main has one in {}", wanted.directory)),
     };

@@ -54,7 +54,7 @@ fn lost_data_problem(cluster: &Cluster<'_>) -> Option<Problem> {
         what: "etcd's data is lost, and with it all objects of the API".to_owned(),
         evidence,
         cause: "all mains were replaced, or their disks were emptied".to_owned(),
-        // An empty etcd brings nothing back, even if a person consents to its start.
+        // No step counts as a fix: an empty etcd restores no data, even with a consent.
         fix: cluster.fix(|_| false, waits, by_hand),
     })
 }

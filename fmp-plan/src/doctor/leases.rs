@@ -9,8 +9,8 @@ use fmp_core::{
 use super::{Cluster, Fix, Kind, Problem, starts, unit_state};
 use crate::Step;
 
-/// Whether a lease is no longer renewed. A working holder renews its lease several times before the lease runs out, and
-/// a standby takes over within another term.
+/// Whether a lease is no longer renewed. The limit is twice the lease's duration: a working holder renews the lease several times
+/// within one duration, and a standby takes over within the second.
 const fn is_expired(lease: &LeaseSeen) -> bool {
     lease.age_s > 2 * lease.lasts_s
 }

@@ -112,7 +112,7 @@ pub enum Kind {
     Backup,
     /// The replacement of a key has stopped half-way.
     Keys,
-    /// A setting harms the cluster, or a manifest needs what the cluster does not have.
+    /// A setting harms the cluster, or a manifest needs something that the cluster lacks.
     Settings,
     /// One of the doctor's questions got no answer.
     Unseen,
@@ -247,9 +247,8 @@ struct Cluster<'a> {
 }
 
 impl Cluster<'_> {
-    /// Decides how to fix a problem. `fixes` chooses the steps of the plan that fix the problem. If there are no such
-    /// steps, `waits` chooses what the plan waits for before it can have them. If the plan waits for nothing either, a
-    /// person has to do what `by_hand` returns.
+    /// Decides how to fix a problem. `fixes` selects the steps of the plan that fix it. If there are none, `waits` selects the
+    /// waiting changes that would fix it. If there are none either, `by_hand` returns instructions for the user.
     fn fix(
         &self,
         fixes: impl Fn(&Step) -> bool,

@@ -55,7 +55,7 @@ impl<'a> BlockerSearch<'a> {
     fn find_blocker(&mut self, handle: Handle) -> Option<Handle> {
         match &self.deltas[handle.index()] {
             Delta::Blocked { .. } => Some(handle),
-            // A removal needs nothing on its host.
+            // A removal does not depend on any other resource, so nothing can block it.
             delta if delta.only_removes() => None,
             Delta::InSync | Delta::Work(_) => {
                 let dependencies = self.sides.desired.dependencies(handle);
@@ -78,9 +78,8 @@ impl<'a> BlockerSearch<'a> {
         }
     }
 
-    /// Whether the change only starts a unit that is down, while nothing that the unit reads changes. A boot would
-    /// start the unit in the same way. So such a start waits for no restart of another running unit, which may itself
-    /// wait for this start.
+    /// Whether the change only starts a unit that is down, while nothing that the unit reads changes. A boot would start the unit
+    /// in the same way. So the start does not wait for the restart of another unit. That restart may itself wait for this start.
     fn only_starts_stopped_unit(&self, handle: Handle) -> bool {
         let task = self.deltas[handle.index()].work().map(|work| &work.task);
         let starts =
@@ -113,7 +112,7 @@ impl<'a> BlockerSearch<'a> {
         (self.deltas[binding.index()] != Delta::InSync).then_some(binding)
     }
 
-    /// The members whose change comes before the member `handle` joins. It can't join while one of them does not change.
+    /// The members that have to change before the member `handle` joins. If one of them is blocked, `handle` is blocked too.
     fn members_that_join_before(&self, handle: Handle) -> Vec<Handle> {
         let at = self.joining.iter().position(|joining| joining.member == handle).unwrap_or(0);
         self.joining[..at].iter().filter(|joining| joining.is_awaited).map(|joining| joining.member).collect()

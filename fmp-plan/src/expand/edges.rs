@@ -69,8 +69,8 @@ pub(super) fn connect(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle], d
     register_last(sides, deltas, changing, drafts);
 }
 
-/// Lets a kubelet that registers a new Node restart after the other programs that have to restart because of this Node. If the run
-/// is interrupted, the Node shows that its kubelet has not registered, and the next plan restarts those that are left.
+/// If programs have to restart because their Node is new, orders the kubelet's restart last. If the run is interrupted, the Node
+/// shows that its kubelet has not registered, and the next plan restarts those that are left.
 fn register_last(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle], drafts: &mut Drafts) {
     let restarts = |handle: Handle| {
         let why = deltas[handle.index()].work().map_or(&[][..], |work| &work.why);
@@ -94,7 +94,7 @@ fn register_last(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle], drafts
     add_edges(drafts, after);
 }
 
-/// Lets an administrator's certificate move to another group only after the step that gives this group its rights.
+/// Orders the step that moves an administrator's certificate to another group after the step that gives this group its rights.
 fn change_groups_after_their_bindings(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle], drafts: &mut Drafts) {
     for handle in changing {
         let binding = deltas[handle.index()].work().and_then(|work| diff::binding_before(sides.desired, work));
@@ -114,7 +114,8 @@ fn drain_and_restart(sides: Sides<'_>, deltas: &[Delta], drafts: &Drafts, unit: 
     Some((drafts.shared_step(node, DRAIN)?, drafts.shared_step(node, STEP_AFTER_DRAIN)?))
 }
 
-/// Whether a change of the resource has to wait until pods have left the node. So does a new image while containerd changes, too.
+/// Whether a change of the resource has to wait until pods have left the node. This includes a new image if containerd changes
+/// too.
 fn comes_after_drain(sides: Sides<'_>, changing: &mut ChangingDependencies<'_>, handle: Handle) -> bool {
     let belongs = |handle: Handle| belongs_to_node_disruption(sides, handle);
     let is_image = matches!(sides.desired.resource(handle), Resource::Image(_));
@@ -139,8 +140,8 @@ fn belongs_to_node_disruption(sides: Sides<'_>, handle: Handle) -> bool {
     }
 }
 
-/// Lets the files that a restart of `unit` takes up be written only after `drain`. If the files were written earlier, a
-/// power cut could start the unit with the new files while pods are still there.
+/// Orders the writing of the files that `unit` reads after `drain`. If the files were written earlier, a power cut could start
+/// the unit with the new files while pods are still there.
 fn write_files_after_drain(drafts: &mut Drafts, sides: Sides<'_>, unit: Handle, drain: Slot) {
     let Some(node) = sides.desired.id(unit).scope.node() else { return };
     let is_work = sides.spec.has_role(node.as_str(), Role::Work);
@@ -150,8 +151,8 @@ fn write_files_after_drain(drafts: &mut Drafts, sides: Sides<'_>, unit: Handle, 
     }
 }
 
-/// Finds the nearest changing resources that a resource depends on. Resources in between that do not change are looked
-/// through, each only once.
+/// Finds the nearest changing resources that a resource depends on. The search passes through resources that do not change, and
+/// visits each only once.
 struct ChangingDependencies<'a> {
     desired: &'a Desired,
     deltas: &'a [Delta],
@@ -183,7 +184,7 @@ impl ChangingDependencies<'_> {
     }
 }
 
-/// Lets etcd's members join one after the other, since each new member gets a list of those that joined before.
+/// Makes etcd's members join one after the other, since each new member gets a list of those that joined before.
 fn join_in_turn(sides: Sides<'_>, drafts: &mut Drafts) {
     let places: Vec<(Slot, Slot)> =
         Joining::all(sides).iter().filter_map(|joining| drafts.first_and_last_step(joining.member)).collect();
@@ -192,8 +193,8 @@ fn join_in_turn(sides: Sides<'_>, drafts: &mut Drafts) {
     }
 }
 
-/// Lets a node begin to share an address only after the other nodes of its role know of the node. Otherwise the new
-/// node would hear none of them, and would hold the address while another node also holds it.
+/// Makes a node begin to share an address only after the other nodes of its role have it in their configuration. Otherwise the
+/// new node would get no VRRP messages, and two nodes would hold the address.
 fn share_address_after_announcement(sides: Sides<'_>, drafts: &mut Drafts) {
     let of_role = |(slot, step): (Slot, &Step)| Some((sides.spec.nodes.get(step.subject.node()?)?.role, slot));
     let of_entrance = |begins: fn(&Action) -> Option<&Arc<str>>| -> Vec<(Role, Slot)> {
@@ -207,8 +208,7 @@ fn share_address_after_announcement(sides: Sides<'_>, drafts: &mut Drafts) {
     }
 }
 
-/// Lets a host's machine be created first, then lets the host be claimed for the cluster, and only then lets other
-/// steps write to the host.
+/// Orders the steps of a host: its machine is created, then the host is claimed for the cluster, and then all other steps follow.
 fn claim_first(drafts: &mut Drafts) {
     let mut edges: Vec<(Slot, Slot)> = Vec::new();
     for (slot, step) in drafts.slots() {
@@ -221,8 +221,8 @@ fn claim_first(drafts: &mut Drafts) {
     add_edges(drafts, edges);
 }
 
-/// Lets a step that copies a shared secret, or uses the key of an authority, wait until the lending host has created
-/// that secret or key.
+/// Makes a step that copies a shared secret, or uses the key of an authority, wait until the lending host has created that secret
+/// or key.
 fn lend_after_making(drafts: &mut Drafts) {
     let mut edges: Vec<(Slot, Slot)> = Vec::new();
     for (slot, step) in drafts.slots() {
@@ -233,9 +233,9 @@ fn lend_after_making(drafts: &mut Drafts) {
     add_edges(drafts, edges);
 }
 
-/// Lets hosts note a new etcd only after its birth, and lets apiservers start and further members join only after the
-/// notes. Without the notes, the consent that ended the etcd before would also end the new etcd. So no apiserver may
-/// store anything before, and the new etcd may not depend on more than one main.
+/// Orders the steps around a new etcd: it starts, then hosts record its number, and only then do apiservers start and further
+/// members join. Until the number is recorded, the consent to give up the previous etcd also applies to the new one. So until
+/// then the new etcd must store no objects and must not depend on more than one main.
 fn note_etcd_after_birth(sides: Sides<'_>, drafts: &mut Drafts) {
     let is_birth = |step: &Step| matches!(step.action, Action::BootstrapEtcd { .. } | Action::ContinueEtcd { .. });
     let is_note = |step: &Step| step.id.as_str().ends_with(ETCD_NOTE);
@@ -248,7 +248,7 @@ fn note_etcd_after_birth(sides: Sides<'_>, drafts: &mut Drafts) {
     }
 }
 
-/// Lets an object that holds other objects be deleted after these objects.
+/// Deletes an object that contains other objects only after these objects.
 fn delete_contents_first(drafts: &mut Drafts) {
     let deleted = |(slot, step): (Slot, &Step)| match &step.action {
         Action::DeleteObject { key, .. } => Some((slot, key.clone())),
@@ -261,26 +261,26 @@ fn delete_contents_first(drafts: &mut Drafts) {
     }
 }
 
-/// Lets the rights that flannelds shared be deleted after every flanneld has started with another client.
+/// Deletes the shared role and binding of flanneld only after every flanneld has restarted as another client.
 fn delete_unused_rights(drafts: &mut Drafts) {
     let deletes =
         |step: &Step| matches!(&step.action, Action::DeleteObject { key, .. } if FLANNELD_RIGHTS.contains(&&**key));
     put_after(drafts, deletes, |step| step.action.starts() == Some(FLANNELD));
 }
 
-/// Lets dropped keys be deleted after all units have started without them. If a unit does not start, the keys are still there.
+/// Deletes dropped keys only after all units have started without them. If a unit does not start, the keys are still there.
 fn delete_keys_last(drafts: &mut Drafts) {
     put_after(drafts, |step| step.id.as_str().ends_with(DROPPED_KEYS), |step| step.action.starts().is_some());
 }
 
-/// Lets all Secrets be encrypted again after every API server has started with the new key.
+/// Encrypts all Secrets again only after every API server has started with the new key.
 fn encrypt_secrets_last(drafts: &mut Drafts) {
     let encrypts = |step: &Step| matches!(step.action, Action::EncryptSecrets { .. });
     put_after(drafts, encrypts, |step| step.action.starts() == Some(APISERVER));
 }
 
-/// Lets extensions of the API forget replaced authorities after every API server has started without them, and after the hosts have the
-/// present ones: API servers read those of the front proxy again by themselves.
+/// Removes replaced authorities from extensions of the API only after every API server has started without them. The hosts must
+/// also have the present authorities by then, because API servers reload those of the front proxy without a restart.
 fn forget_authorities_last(drafts: &mut Drafts) {
     let forgets = |step: &Step| matches!(step.action, Action::ForgetAuthorities { .. });
     let is_before =
@@ -288,8 +288,9 @@ fn forget_authorities_last(drafts: &mut Drafts) {
     put_after(drafts, forgets, is_before);
 }
 
-/// Lets pods be replaced after all controller managers know the trusted authorities. The one that leads brings them to new pods.
-/// Pods are replaced for another list of authorities, so this order is needed only if the cluster has a list.
+/// Replaces pods only after all controller managers have started with the trusted authorities, because the leader passes these on
+/// to new pods. This order is needed only if the cluster has a separate file of trusted authorities: only a change of this list
+/// replaces pods.
 fn replace_pods_after_controllers(sides: Sides<'_>, drafts: &mut Drafts) {
     if sides.spec.trusted_file(Authority::Cluster).is_none() {
         return;
@@ -310,7 +311,7 @@ fn cordon_leaving_nodes_first(sides: Sides<'_>, drafts: &mut Drafts) {
     put_after(drafts, |step| matches!(step.action, Action::DrainNode { .. }), is_cordon);
 }
 
-/// Lets each step for which `is_later` holds wait for all steps for which `is_earlier` holds.
+/// Makes each step that matches `is_later` wait for all steps that match `is_earlier`.
 fn put_after(drafts: &mut Drafts, is_later: impl Fn(&Step) -> bool, is_earlier: impl Fn(&Step) -> bool) {
     let (later, earlier) = (slots_where(drafts, is_later), slots_where(drafts, is_earlier));
     add_edges(drafts, later.iter().flat_map(|later| earlier.iter().map(|earlier| (*later, *earlier))));

@@ -1,9 +1,9 @@
 //! Holds files back as long as a running unit that reads them must not restart.
 //!
-//! A running unit starts again by itself after a crash or a power cut, and then reads the files that are on its host.
-//! If FMP wrote a file while the unit's restart still waits, the unit would take the file up at a moment that no person
-//! chose. After a power failure, this would happen on all hosts at once. So the file waits together with its unit, and
-//! so does everything else that reads the file.
+//! A running unit starts again by itself after a crash or a power cut, and then reads the files that are on its host. If FMP
+//! wrote a file while the unit's restart still waits, the unit could begin to use the file at an unplanned moment. After a power
+//! failure, this would happen on all hosts at once. So the file waits together with its unit, and so does everything else that
+//! reads the file.
 //!
 //! Programs do not wait: each version has its own path, which only the file of a unit names. The files of a unit that
 //! is down do not wait for that unit, since it should start with the wanted files.
@@ -19,8 +19,8 @@ use fmp_core::{
 use super::blocked::BlockerSearch;
 use crate::diff::{self, Delta, HostView, Sides};
 
-/// The files that wait for a unit, each with the resource that holds the unit up. Without it the unit would seem to wait for
-/// the file, and the file for the unit.
+/// The files that wait for a unit, each with the resource that blocks this unit. Without this map, the plan would report that the
+/// unit and the file wait for each other.
 pub(crate) type HeldFiles = BTreeMap<Handle, Handle>;
 
 /// Blocks each file that has to wait for its unit, and adds it to `held_files`. A blocked file may hold up more units, so the

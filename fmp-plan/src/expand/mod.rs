@@ -81,7 +81,7 @@ pub(crate) fn expand(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle], ex
     }
 }
 
-/// The nodes with a unit that `is` accepts and that is as wanted, or will be by this plan with nothing in the way.
+/// The nodes that have a unit which matches `is` and is either in sync or not blocked.
 pub(crate) fn free(sides: Sides<'_>, deltas: &[Delta], is: impl Fn(&Unit) -> bool) -> BTreeSet<NodeName> {
     let mut blocks = BlockerSearch::new(sides, deltas);
     let node_of_free_unit = |(handle, id, resource): (Handle, &ResourceId, &Resource)| {

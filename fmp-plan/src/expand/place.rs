@@ -47,10 +47,10 @@ pub(super) fn drafts_of_changes(sides: Sides<'_>, deltas: &[Delta], changing: &[
 
 /// The files of mains that the step `node-files` writes, and not the step `files`.
 ///
-/// Only the node's own units read these files, such as the kubelet. The files are written apart if the main's control
-/// plane or etcd changes too, or if pods leave the node before the restart. The step then belongs to the restart that
-/// takes the files up. Otherwise a power cut between the two could start a kubelet that is newer than the apiservers of
-/// other mains, or start a new kubelet beneath running pods.
+/// Only the node's own units read these files, such as the kubelet. The files are written separately if the main's control plane
+/// or etcd changes too, or if pods leave the node before the restart. The step then belongs to the restart that reads the files.
+/// Otherwise a power cut between the two could start a kubelet that is newer than the apiservers of other mains, or start a new
+/// kubelet while pods still run.
 fn node_files(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle]) -> BTreeSet<Handle> {
     let (mut mains_with_separate_files, mut restarts) = (BTreeSet::new(), BTreeSet::new());
     let (mut read_by_cluster, mut read_by_node) = (BTreeSet::new(), BTreeSet::new());
@@ -271,11 +271,11 @@ fn started_by_member(drafts: &Drafts, desired: &Desired, unit: Handle, work: &Wo
     let is_member = |handle: &&Handle| matches!(desired.resource(**handle), Resource::EtcdMember(_));
     let member = desired.dependencies(unit).iter().find(is_member).filter(|_| is_etcd && is_down)?;
     let place = drafts.first_and_last_step(*member)?;
-    // A member's chain has no step for another unit.
+    // The unit needs its own step if none of the member's steps starts a unit.
     drafts.steps_between(place).iter().any(|step| step.action.starts().is_some()).then_some((place.1, place.1))
 }
 
-/// What must hold after `action`, for an action that does not change a wanted unit.
+/// The check that has to succeed after `action`, for an action that does not change a wanted unit.
 fn check_after_action(node: &NodeName, action: &Action) -> Option<Check> {
     let node = || node.clone();
     match action.describe().awaits {
@@ -283,7 +283,7 @@ fn check_after_action(node: &NodeName, action: &Action) -> Option<Check> {
         Awaits::Unit(unit) if matches!(action, Action::StartEtcdLearner { .. }) => {
             Some(Check::UnitActive { node: node(), unit: Arc::from(unit) })
         }
-        // If a member that leaves is needed once more, its unit is started alone.
+        // `Unit(ETCD)` occurs when the member of a leaving main is started again to restore the quorum.
         Awaits::Voter | Awaits::Unit(safety::ETCD) => Some(Check::EtcdHealthy { node: node() }),
         Awaits::Unit(_) | Awaits::Nothing => None,
     }

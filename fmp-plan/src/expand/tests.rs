@@ -24,8 +24,8 @@ fn all_outdated(mains: u8, works: u16) -> Lab {
     lab
 }
 
-/// Checks that no units of disruption wait for each other. Such units could never be carried out, since each would hold
-/// its slot for ever.
+/// Checks that no units of disruption wait for each other. Such units could never be carried out, since each would hold its slot
+/// forever.
 fn check_units_are_in_order(plan: &Plan) {
     let point = |step: &Step| step.unit.as_ref().map_or_else(|| step.id.to_string(), |unit| format!("unit {unit:?}"));
     let point_of: BTreeMap<&StepId, String> = plan.steps.iter().map(|step| (&step.id, point(step))).collect();
@@ -204,7 +204,7 @@ fn a_main_whose_learner_was_announced_joins_before_one_that_etcd_does_not_know()
     assert!(ids(&plan).contains(&"main-5/etcd-member/promote"));
 }
 
-/// Every etcd waits for a restart. No apiserver runs, so no answer tells what may be restarted.
+/// A cluster in which every etcd needs a restart and no apiserver runs. Without the API, the safety rules can't permit a restart.
 fn all_apiservers_down() -> Lab {
     let mut lab = Lab::settled(3, 0);
     for main in ["main-1", "main-2", "main-3"] {
@@ -242,8 +242,8 @@ fn the_cluster_id_is_written_before_other_secrets() {
     assert_eq!(firsts, vec![fmp_core::resource::Holding::ClusterId; 4]);
 }
 
-/// If work-3 held the address before the other nodes know of work-3, it would hear none of them, and two nodes would
-/// hold the address.
+/// If work-3 held the address before the other nodes have it in their configuration, it would get no VRRP messages. Then two
+/// nodes would hold the address.
 #[test]
 fn a_node_shares_an_address_only_after_the_other_nodes_know_the_node() {
     let shared =

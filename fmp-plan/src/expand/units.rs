@@ -1,15 +1,14 @@
 //! Groups steps into units of disruption. All steps of one unit share one slot of a budget.
 //!
-//! A main has two units of disruption. One takes away parts of the cluster: the main's voter, its apiserver, its
-//! controllers, or its membership of etcd while that changes. The other takes away what runs on the node. The two can't
-//! be one unit. Kubelets are never newer than any apiserver, so the node part of every main waits for the cluster part
-//! of every main. If each main were one unit, two mains would wait for each other, and each would hold its slot for
-//! ever. For the same reason, the node part of a main never has a step that the cluster part of another main may wait
-//! for.
+//! A main has two units of disruption. One takes away parts of the cluster: the main's voter, its apiserver, its controllers, or
+//! its membership of etcd while that changes. The other takes away what runs on the node. The two can't be one unit. Kubelets are
+//! never newer than any apiserver, so the node part of every main waits for the cluster part of every main. If each main were one
+//! unit, two mains would wait for each other, and each would hold its slot forever. For the same reason, the node part of a main
+//! never has a step that the cluster part of another main may wait for.
 //!
-//! The host's steps `files` and `certificates` belong to the unit whose restarts take them up. If all hosts were
-//! written before the first restart, a power cut in between would start the new configuration everywhere at once. If
-//! both parts of a main change, a separate step `node-files` writes the files that only the node part reads.
+//! The host's steps `files` and `certificates` belong to the unit of disruption that restarts the programs which read them. If
+//! all hosts were written before the first restart, a power cut in between would start the new configuration everywhere at once.
+//! If both parts of a main change, a separate step `node-files` writes the files that only the node part reads.
 
 use std::collections::BTreeSet;
 
@@ -68,9 +67,8 @@ pub(super) fn assign_units(sides: Sides<'_>, deltas: &[Delta], changing: &[Handl
     }
 }
 
-/// The hosts where certificates in use are issued again. The hosts take turns, even if processes take the new
-/// certificates up without a restart. If the step fails on one host, the other hosts keep the certificates that they
-/// have.
+/// The hosts where certificates in use are issued again. The hosts take turns, even if processes reload the new certificates
+/// without a restart. If the step fails on one host, the other hosts keep the certificates that they have.
 fn nodes_with_renewed_certificates<'a>(
     sides: Sides<'a>,
     deltas: &[Delta],

@@ -107,7 +107,8 @@ fn host_identity(host: &Host) -> Identity {
     }
 }
 
-/// Returns whether nothing that FMP asked for exists on the host. This one fact can replace a hundred others in a plan.
+/// Returns whether the host is bare: none of the things that FMP asked for exists there. This one fact can replace a hundred
+/// others in a plan.
 pub(crate) fn is_bare(host: &Host) -> bool {
     let absent_files = host.files.values().all(|file| matches!(file, Fact::Absent));
     let absent_units = host.units.values().all(|unit| matches!(unit, Fact::Absent));
@@ -171,8 +172,8 @@ fn trust_state(host: &Host, what: Holding) -> Fact<State> {
     }
 }
 
-/// The facts about the cluster's etcd on a host, main or not. If a main has data of etcd, a running kubelet or a note shows
-/// nothing more, so these are left out.
+/// The facts about the cluster's etcd on a host, main or not. If a main has etcd data, a kubelet or a note adds no information,
+/// so these signs are left out.
 fn etcd_data_state(host: &Host) -> State {
     let sign = Sign::of(host).filter(|sign| *sign == Sign::Member || !host.etcd_data);
     State::EtcdData { member: host.etcd_data, sign }

@@ -133,8 +133,7 @@ impl NodeSteps {
         for (stop, remove) in
             self.stop_etcd.iter().flat_map(|stop| self.remove.iter().map(move |remove| (stop, remove)))
         {
-            // A member that hears of its removal runs until the removal. The unit of any other member stops before the
-            // removal.
+            // A member that answers runs until it is removed. The unit of any other member stops before the removal.
             let is_answering =
                 matches!(graph.step(*remove).action, Action::RemoveEtcdMember { before: MemberBefore::Answering, .. });
             let (first, then) = if is_answering { (remove, stop) } else { (stop, remove) };

@@ -71,10 +71,10 @@ fn check_unit(plan: &Plan, step: &Step, findings: &mut Findings) {
         return;
     };
     let gathered = matches!(step.action, Action::WriteFiles { .. } | Action::IssueCertificates { .. });
-    // Pods stay away from a node from before its unit's first disruption until after the last. So the step that ends
-    // this time belongs to the unit, too.
+    // A node is cordoned for the whole unit of disruption. So the step that uncordons or deletes the node belongs to the unit
+    // too.
     let around = matches!(step.action, Action::UncordonNode { .. } | Action::DeleteNode { .. });
-    // Certificates that processes take up without a restart are renewed on one host after the other, so this step has a
+    // Certificates are renewed on one host after the other, even if processes reload them without a restart. So this step has a
     // unit.
     let renewed = matches!(step.action, Action::IssueCertificates { .. });
     let has_part =
@@ -116,9 +116,9 @@ fn restarts(plan: &Plan, unit: &Disruption) -> bool {
     plan.steps.iter().filter(restarts).any(|step| step.unit.as_ref() == Some(unit))
 }
 
-/// Checks that a main's files and certificates are written within the unit of disruption whose restarts take them up.
-/// Otherwise a power cut in between would start the new configuration everywhere at once. Files that only the node part
-/// of a main reads may be written within the unit of that part.
+/// Checks that a main's files and certificates are written within the unit of disruption that restarts the programs which read
+/// them. Otherwise a power cut in between would start the new configuration everywhere at once. Files that only the node part of
+/// a main reads may be written within the unit of that part.
 pub(super) fn check_units_of_written_files(plan: &Plan, findings: &mut Findings) {
     let is_restart = |step: &&Step| matches!(step.action, Action::RestartUnit { .. });
     let units = plan.steps.iter().filter(is_restart).filter_map(|step| step.unit.as_ref());

@@ -43,7 +43,7 @@ impl<'a> Graph<'a> {
         for &at in &cycles {
             findings.add(Rule::Cycle, &self.step(at).id, "waits for itself, perhaps by way of others");
         }
-        // If steps wait for themselves, cycles of their units tell nothing new.
+        // If steps form a cycle, a cycle of their units adds no information.
         if cycles.is_empty() {
             self.check_units(findings);
         }

@@ -63,7 +63,7 @@ fn chains<'a>(graph: &Graph<'a>, findings: &mut Findings) -> BTreeMap<&'a str, C
 fn check_complete_change(graph: &Graph<'_>, url: &str, chain: &Chain, findings: &mut Findings) {
     let links = [Link::Remove, Link::Add, Link::Start, Link::Promote];
     let missing: Vec<Link> = match chain.keys().next() {
-        // A member that leaves for good is only removed.
+        // A member that leaves permanently is only removed.
         Some(Link::Remove) if chain.len() == 1 => Vec::new(),
         // A learner that already runs is only promoted.
         Some(first) => links.into_iter().filter(|link| link > first && !chain.contains_key(link)).collect(),
@@ -84,7 +84,7 @@ fn check_complete_change(graph: &Graph<'_>, url: &str, chain: &Chain, findings: 
     }
 }
 
-/// Checks that of any two changes, one ends before the other begins.
+/// Checks that changes of etcd's members don't overlap: each one ends before the next begins.
 fn check_changes_do_not_overlap(graph: &Graph<'_>, chains: &BTreeMap<&str, Chain>, findings: &mut Findings) {
     let ends: Vec<(usize, usize)> =
         chains.values().filter_map(|chain| Some((*chain.values().next()?, *chain.values().next_back()?))).collect();
@@ -116,7 +116,7 @@ fn check_first_members(graph: &Graph<'_>, findings: &mut Findings) {
     }
 }
 
-/// Checks that etcd goes on with the data of one main only by a consent, and with that of no second main.
+/// Checks that a plan has a consent if it starts a new etcd from the data of one main, and that only one main does so.
 fn check_lost_changes(graph: &Graph<'_>, findings: &mut Findings) {
     let is_agreed = graph.plan.consents.iter().any(|consent| consent.starts_with("lose-changes "));
     let continuations = graph.steps().filter(|(_, step)| matches!(step.action, Action::ContinueEtcd { .. }));
@@ -130,8 +130,8 @@ fn check_lost_changes(graph: &Graph<'_>, findings: &mut Findings) {
     }
 }
 
-/// Checks that a plan starts an empty etcd in a cluster that was alive only by a consent that gives the lost etcd up.
-/// The facts of the plan's basis show whether the cluster was alive.
+/// Checks that a plan has a consent if it starts an empty etcd in a cluster that was alive. The facts of the plan's basis show
+/// whether the cluster was alive.
 fn check_lost_etcd(graph: &Graph<'_>, findings: &mut Findings) {
     let plan = graph.plan;
     let mut births = graph.steps().filter(|(_, step)| matches!(step.action, Action::BootstrapEtcd { .. }));

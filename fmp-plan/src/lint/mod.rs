@@ -34,16 +34,16 @@ pub enum Rule {
     Dangling,
     /// No step waits for itself, neither directly nor through other steps.
     Cycle,
-    /// No two units of disruption wait for each other. Otherwise each would hold its slot for ever.
+    /// No two units of disruption wait for each other. Otherwise each would hold its slot forever.
     UnitCycle,
-    /// A step is carried out where its action can be: on a machine, on a host or in the cluster. The id of a step
-    /// begins with the name of its node.
+    /// The subject of a step fits its action: a machine, a host or the cluster. The id of a step begins with the name of its
+    /// node.
     Subject,
     /// A step names exactly what its action takes away.
     Disrupts,
-    /// A step that takes something away belongs to the unit of disruption of its own node, with the budget for what it
-    /// takes away. Any other step belongs to a unit only if the step has a part in it, such as writing files that the
-    /// unit's restarts take up.
+    /// A step that takes something away belongs to the unit of disruption of its own node, with the budget for what it takes
+    /// away. Any other step belongs to a unit only if the step has a part in it, such as writing files that the restarted
+    /// programs read.
     Unit,
     /// The plan grants at least one slot of the budget that a unit needs. Exactly one main may be disrupted at a time.
     Budget,

@@ -92,7 +92,7 @@ impl<'a> Hosts<'a> {
         if holders.is_empty() {
             findings.add(Rule::Lender, id, format!("nobody lends {what}"));
         }
-        // A host already has what it takes from itself.
+        // A host that copies from itself needs no earlier step.
         let other_holders = holders.iter().filter(|holder| graph.step(at).subject.node() != Some(holder));
         let brought = other_holders.filter_map(|holder| Some((holder, *self.trust.get(&(holder, holding))?)));
         let brought: Vec<(&NodeName, usize)> = brought.collect();

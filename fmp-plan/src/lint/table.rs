@@ -15,7 +15,7 @@ use crate::{
     step::{Budget, Subject},
 };
 
-/// What an action is carried out on.
+/// The kind of target of an action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Target {
     Machine,

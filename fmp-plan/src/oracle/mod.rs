@@ -264,8 +264,8 @@ fn p8_three_mains() {
     for change in CHANGING_MEMBERS {
         members.extend(combinations(2, &SETTLED_MEMBERS).into_iter().map(|others| [others, vec![change]].concat()));
     }
-    // What kubelets do does not depend on single members. So a few combinations are enough: all kubelets are healthy,
-    // one is outdated, one is stopped, or one is outdated and one stopped.
+    // The kubelets' steps don't depend on single members. So a few combinations are enough: all kubelets are healthy, one is
+    // outdated, one is stopped, or one is outdated and one stopped.
     let mut kubelets = vec![vec![Service::Healthy; 3]];
     kubelets.extend([Service::Outdated, Service::Stopped].map(|last| vec![Service::Healthy, Service::Healthy, last]));
     kubelets.push(vec![Service::Healthy, Service::Outdated, Service::Stopped]);

@@ -144,7 +144,7 @@ impl State {
                 replace_expected(&mut next.kubelets[at], Service::Stopped, Service::Healthy)
             }
             ModelAction::RestartKubelet(at) => {
-                // Only one node may be away at a time, and only an API that answers tells which nodes are away.
+                // Only one node may be away at a time, and the number of such nodes is known only while the API answers.
                 let spared = self.has_serving_apiserver() && !self.kubelets.contains(&Service::Stopped);
                 replace_expected(&mut next.kubelets[at], Service::Outdated, Service::Healthy) && (spared || self.agreed)
             }

@@ -95,7 +95,7 @@ pub enum Reason {
     DataWiped,
     /// The cluster's etcd is lost, and this consent allows an empty one.
     EtcdGivenUp { consent: String },
-    /// Most members of etcd are lost, and this consent allows that etcd goes on with the data of one main.
+    /// Most members of etcd are lost, and this consent allows etcd to continue with the data of one main.
     ChangesGivenUp { consent: String },
 
     /// Another version of Kubernetes or etcd starts after this step.

@@ -1,4 +1,5 @@
-//! The beginning of a plan's text in format 2: what the plan deletes and restarts, who notices, and how long it takes.
+//! The beginning of a plan's text in format 2: what the plan deletes and restarts, which users are affected, and how long it
+//! takes.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,7 @@ const MAX_NAMED_NODES: usize = 8;
 const TIMES: &str = "how long, as a simulation estimates it";
 const UNUSED_CONSENTS: &str = "consents in cluster.toml that this plan does not use";
 
-/// What the text of a plan says beyond the plan itself.
+/// Additional information for the text of a plan, which the plan itself does not contain.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TextContext {
     /// How long the plan takes and interrupts something, if this was estimated.
@@ -71,7 +72,7 @@ pub fn without_context(text: &str) -> String {
     text.split_inclusive('\n').filter(is_kept).collect()
 }
 
-/// Things, each with the nodes on which the same happens to it, and what that means. They are in the order of the plan's steps.
+/// Lines of the summary, in the order of the plan's steps. Each has the affected thing, its nodes, and the consequence.
 #[derive(Default)]
 struct Affected<'a>(Vec<(String, BTreeSet<&'a NodeName>, &'static str)>);
 
@@ -100,7 +101,7 @@ fn listed_nodes(nodes: &BTreeSet<&NodeName>) -> String {
     nodes.iter().map(|node| node.as_str()).collect::<Vec<_>>().join(" ")
 }
 
-/// What is gone after the plan, although somebody may need it.
+/// Lists the things that the plan deletes and that users may still need.
 fn deleted_things(plan: &Plan) -> Vec<String> {
     let mut deleted = Affected::default();
     if plan.consents.iter().any(|consent| consent.starts_with("lose-etcd ")) {
@@ -129,7 +130,7 @@ fn deleted_things(plan: &Plan) -> Vec<String> {
     deleted.lines()
 }
 
-/// The name of an object as people say it: `Deployment front in namespace shop`.
+/// The name of an object in readable form: `Deployment front in namespace shop`.
 fn object_name(key: &str) -> String {
     let mut parts = key.splitn(3, '/');
     match (parts.next(), parts.next(), parts.next()) {
@@ -150,7 +151,8 @@ fn restarted_units(plan: &Plan) -> Vec<String> {
     restarted.lines()
 }
 
-/// Who notices the plan while it runs. Etcd's voters are not listed, since users notice nothing as long as there is a quorum.
+/// Lists the users that the plan affects while it runs. etcd's voters are not listed, since users notice nothing as long as there
+/// is a quorum.
 fn affected_users(plan: &Plan) -> Vec<String> {
     let mut affected = Affected::default();
     for step in &plan.steps {

@@ -83,7 +83,8 @@ fn text_without_counts(plan: &Plan, words: &Words, context: &TextContext) -> Str
     out
 }
 
-/// Whether the plan shows a consent for the user to copy. At the end of `cluster.toml` it would belong to the last node.
+/// Whether the plan shows a consent for the user to copy. The text then needs a hint: a consent at the end of `cluster.toml`
+/// would belong to the last table.
 fn asks_for_consent(plan: &Plan) -> bool {
     let texts = plan.waiting.iter().map(|item| &item.until).chain(plan.notes.iter().map(|note| &note.what));
     texts.into_iter().any(|text| text.contains("`consent = ["))
@@ -107,8 +108,8 @@ fn write_steps(out: &mut String, plan: &Plan, words: &Words) {
     }
 }
 
-/// The lines about the steps of each node, or of several nodes that are alike, below their heading. The steps for the cluster
-/// are a group, too. In order means: a group comes first if its first step does.
+/// Returns the heading and the lines of each group of steps. A group is one node, several nodes with equal steps, or the cluster.
+/// If the text lists steps in running order, groups are sorted by their first step.
 pub(super) fn step_groups(plan: &Plan, words: &Words) -> Vec<(String, Vec<String>)> {
     let mut changes = Changes::new(plan);
     let mut cluster = Vec::new();

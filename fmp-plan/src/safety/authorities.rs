@@ -1,8 +1,8 @@
-//! Decides whether another authority may sign certificates now, and whether programs may stop to trust one.
+//! Decides whether another authority may sign certificates now, and whether programs may stop trusting one.
 //!
-//! Two programs can connect only if each trusts the authority that signed the certificate of the other one. So every program trusts a
-//! new authority before it signs anything, and trusts the old one until nothing shows a certificate of it. Which authorities a running
-//! program trusts is known from the files that it has read.
+//! Two programs can connect only if each trusts the authority that signed the certificate of the other one. So every program
+//! trusts a new authority before it signs anything, and trusts the old one until no program uses a certificate that it has
+//! signed. Which authorities a running program trusts is known from the files that it has read.
 
 use std::collections::BTreeSet;
 
@@ -45,8 +45,8 @@ pub(super) fn judge(spec: &Spec, desired: &Desired, observed: &Observed) -> Resu
 
 /// Checks that every program trusts an authority before it signs its first certificate. Returns the consent that allows an exception.
 ///
-/// Once it has signed one, all others may follow. A program that does not trust it then is on a host that was off, and starts to trust
-/// it in the same plan in which it gets new certificates.
+/// Once the authority has signed a certificate, the check passes. A program that still does not trust the authority is on a host
+/// that was off. One plan then gives this program both the authority and new certificates.
 ///
 /// # Errors
 /// Returns what has to happen first.
@@ -118,9 +118,10 @@ fn check_pods(
     Err(format!("{until}; or cluster.toml agrees with `consent = [\"{CONSENT_TO_CUT_PODS_OFF}\"]`"))
 }
 
-/// Returns what has to happen before programs stop to trust an authority: no certificate of it may be in use.
+/// Returns a condition to wait for before programs stop trusting an authority: no certificate that it has signed may be in use.
 ///
-/// Once a program runs without the old authority, certificates of it are of no use. They are on a host that was off, and are replaced.
+/// Once a program runs without the old authority, the check passes, because the authority's certificates no longer work. Any that
+/// are left are on a host that was off, and the plan replaces them.
 fn too_early_end(spec: &Spec, desired: &Desired, observed: &Observed, first: Authority) -> Option<String> {
     let (kind, Authorities { signer, trusted }) = (first.kind(), spec.authorities(first));
     let dropped = dropped_authority(spec, observed, trusted)?;
@@ -141,7 +142,7 @@ fn too_early_end(spec: &Spec, desired: &Desired, observed: &Observed, first: Aut
         ))
     });
     let until = until.or_else(|| unreached_machine(spec, observed, kind))?;
-    // If no main has the signer, `cluster.toml` has lost the numbers that it had.
+    // If no main has the signer, the numbers were probably removed from `cluster.toml` by mistake.
     let is_held = key_of(spec, observed, signer).is_some();
     let (number, all) = if is_held { (signer, trusted.and(dropped)) } else { (dropped, Trusted::only(dropped)) };
     let (number, all) = (number.number(), numbers(all));
@@ -161,7 +162,8 @@ fn dropped_authority(spec: &Spec, observed: &Observed, trusted: Trusted) -> Opti
     hosts.find_map(|host| host.noted_values().filter_map(Holding::authority).find(is_dropped))
 }
 
-/// Returns the host that has to answer before programs stop to trust an authority: its programs may still show certificates of it.
+/// Returns a host that has to answer before programs stop trusting an authority. Its programs may still use certificates that the
+/// authority has signed.
 pub(crate) fn silent_host(spec: &Spec, observed: &Observed, kind: KeyKind) -> Option<String> {
     hosts_with(spec, kind).find_map(|name| match observed.hosts.get(name) {
         Some(Fact::Unknown(why)) => Some(format!("{name} says what its programs trust and show: {why}")),

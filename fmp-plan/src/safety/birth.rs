@@ -155,19 +155,19 @@ pub(crate) fn number_of_etcd(observed: &Observed) -> u32 {
     hosts.filter_map(Host::noted_etcd).max().unwrap_or(1)
 }
 
-/// The consent by which a person gives up the cluster's etcd. Returns `None` if no main tells the id of the cluster.
+/// The consent by which a person gives up the cluster's etcd. Returns `None` if no main reports the id of the cluster.
 pub(crate) fn consent(spec: &Spec, observed: &Observed) -> Option<String> {
     etcd_name(spec, observed).map(Spec::word_that_loses)
 }
 
-/// Whether `cluster.toml` agrees to the end of the cluster's present etcd, in either of the two ways.
+/// Whether `cluster.toml` has a consent to give up the present etcd: `lose-etcd` or `lose-changes`.
 pub(crate) fn is_end_agreed(spec: &Spec, observed: &Observed) -> bool {
     let ends = |name: &String| [Spec::word_that_loses(name), Spec::word_that_loses_changes(name)];
     etcd_name(spec, observed).is_some_and(|name| ends(&name).iter().any(|consent| spec.consents.contains(consent)))
 }
 
-/// The name of the cluster's etcd. Each etcd of a cluster has its own name, so that a consent to its end works once. Returns `None`
-/// if no main tells the id of the cluster.
+/// The name of the cluster's etcd. Each etcd of a cluster has its own name, so that a consent to give it up works only once.
+/// Returns `None` if no main reports the id of the cluster.
 pub(super) fn etcd_name(spec: &Spec, observed: &Observed) -> Option<String> {
     /// This many characters of a cluster's id are enough to tell clusters apart.
     const LENGTH: usize = 12;
@@ -176,7 +176,7 @@ pub(super) fn etcd_name(spec: &Spec, observed: &Observed) -> Option<String> {
     Some(format!("{id}-{}", number_of_etcd(observed)))
 }
 
-/// The nodes whose hosts may know of an earlier etcd. A retired machine that was destroyed knows nothing.
+/// The nodes whose hosts may show signs of an earlier etcd. Retired machines that were destroyed are left out.
 fn nodes_that_may_show_signs(spec: &Spec) -> impl Iterator<Item = (&NodeName, &Node)> {
     spec.everyone().filter(|(name, _)| !(spec.retired.contains_key(*name) && spec.is_destroyed(name)))
 }

@@ -148,8 +148,8 @@ fn api_of_other_cluster(identity: &ClusterIdentity, observed: &Observed) -> Opti
     (id != identity).then(|| Waiting { what: "cluster".to_owned(), until, node: None })
 }
 
-/// Files, units and data that a host of this cluster has at FMP's places although FMP did not create them. FMP writes
-/// the ledger's entry before each effect, so such things have no entry.
+/// Finds files, units and data that are at FMP's paths on a host of this cluster but have no entry in the ledger. FMP did not
+/// create them, because it writes the entry before each change.
 fn unowned(spec: &Spec, desired: &Desired, observed: &Observed) -> BTreeMap<NodeName, Vec<String>> {
     let mut unowned: BTreeMap<NodeName, Vec<String>> = BTreeMap::new();
     let mut last: Option<(&NodeName, Option<&Host>)> = None;
@@ -169,7 +169,7 @@ fn unowned(spec: &Spec, desired: &Desired, observed: &Observed) -> BTreeMap<Node
     unowned
 }
 
-/// What `host` has of `resource` without an entry in the ledger.
+/// The parts of `resource` that exist on `host` without an entry in the ledger.
 fn unowned_parts_of_resource(spec: &Spec, host: &Host, key: &str, resource: &Resource) -> Vec<String> {
     let noted = host.ledger.contains_key(key);
     let file = |path: &str| if !noted && has_file(host, path) { vec![unowned_item_text(path)] } else { Vec::new() };
@@ -242,14 +242,14 @@ fn signs_of_foreign_origin(spec: &Spec, host: &Host, identity: &ClusterIdentity)
     signs
 }
 
-/// What a host that belongs to no cluster yet has at FMP's places. A few files, units and secrets are enough to see
-/// whose they are.
+/// Lists the things at FMP's paths on a host that belongs to no cluster yet. A few files, units and secrets are enough to
+/// identify their owner.
 fn fmp_paths_on_unclaimed_host(spec: &Spec, host: &Host) -> Vec<String> {
     let files = host.files.iter().filter(|(_, file)| matches!(file, Fact::Known(_))).map(|(path, _)| path);
     let certificates =
         host.certificates.iter().filter(|(_, seen)| matches!(seen, Fact::Known(_))).map(|(path, _)| path);
     let secrets = host.secrets.iter().filter(|(_, secret)| matches!(secret, Fact::Known(_))).map(|(path, _)| path);
-    // A package may have brought a unit of the same name, which FMP's unit would push aside.
+    // A package may have brought a unit of the same name, which FMP's unit would override.
     let units = host.units.iter().filter(|(_, unit)| matches!(unit, Fact::Known(_))).map(|(name, _)| name);
     let all = files.take(3).chain(certificates.take(1)).chain(secrets.take(1)).chain(units.take(3));
     let mut signs: Vec<String> = Vec::new();

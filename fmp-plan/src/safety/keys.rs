@@ -21,26 +21,26 @@ use fmp_core::{
 use super::unmanaged_machine;
 use crate::fact::FactKey;
 
-/// The consent by which the tokens of a key may end although they may still be in use.
+/// The consent to invalidate the tokens of a key although they may still be in use.
 const CONSENT_TO_END_TOKENS: &str = "change keys.service-accounts.accept";
 
-/// For how many hours all API servers must have signed with another key before the tokens of the old one may end. A kubelet
-/// replaces the token of a pod after at most 24 hours
+/// For how many hours all API servers must have signed with another key before the tokens of the old one may be invalidated. A
+/// kubelet replaces the token of a pod after at most 24 hours
 /// (<https://github.com/kubernetes/kubernetes/blob/v1.29.15/pkg/kubelet/token/token_manager.go>).
 const HOURS_UNTIL_TOKENS_ARE_REPLACED: i64 = 25;
 
-/// What [`judge_keys`] has decided.
+/// The result of [`judge_keys`].
 #[derive(Default)]
 pub(crate) struct KeyVerdict {
     /// The reasons why some programs keep their present keys.
     pub(crate) obstacles: Vec<KeyObstacle>,
-    /// The consents by which others change theirs.
+    /// The consents that allow programs to change their keys.
     pub(crate) consents: BTreeSet<String>,
 }
 
 /// The reason why programs keep their present keys of one kind.
 pub(crate) struct KeyObstacle {
-    /// The units that keep them.
+    /// The units that keep their present keys.
     pub(crate) units: &'static [&'static str],
     /// What has to happen first.
     pub(crate) until: String,
@@ -99,8 +99,8 @@ impl<'a> KeyChange<'a> {
         (differs || change.may_be_the_first()).then_some(change)
     }
 
-    /// Whether an API server that starts now may be the first one with the wanted keys for Secrets: no main that answers has had
-    /// them, and others that FMP can't ask may have written Secrets with another key.
+    /// Whether an API server that starts now may be the first one with the wanted keys for Secrets. This is so if no main that
+    /// answers has had these keys, and FMP can't ask some other machine. That machine may have written Secrets with another key.
     fn may_be_the_first(&self) -> bool {
         let Self { spec, observed, kind, wanted, mains } = self;
         if *kind != KeyKind::Encryption || spec.keys.named(*kind).is_none() {
@@ -149,13 +149,13 @@ impl<'a> KeyChange<'a> {
         self.known().flat_map(|(_, keys)| keys.accepted.difference(&self.wanted.accepted)).copied().collect()
     }
 
-    /// Whether an API server already runs without this key. Then all others were known not to use it.
+    /// Whether an API server already runs without this key. If so, an earlier plan has checked that no API server uses the key.
     fn has_begun_to_end(&self, key: KeyNumber) -> bool {
         self.known().any(|(_, keys)| !keys.accepted.contains(&key))
     }
 
-    /// Returns what has to happen before the first API server stops to accept a key: nothing may be encrypted or signed with it
-    /// any more.
+    /// Returns a condition to wait for before the first API server stops accepting a key: no Secret or token may still need the
+    /// key.
     fn too_early_end(&self) -> Option<String> {
         let Self { spec, observed, kind, wanted, .. } = self;
         self.dropped().into_iter().find_map(|key| {
@@ -190,7 +190,7 @@ impl<'a> KeyChange<'a> {
         Some(format!("no controller manager uses key {key}, and that of {main} does"))
     }
 
-    /// Returns what to wait for if tokens end that may still be in use.
+    /// Returns a condition to wait for if the change would invalidate tokens that may still be in use.
     fn ends_tokens(&self) -> Option<String> {
         if self.kind != KeyKind::ServiceAccounts {
             return None;
@@ -219,8 +219,8 @@ impl<'a> KeyChange<'a> {
         })
     }
 
-    /// Whether the API server of a main runs for so long that kubelets have replaced all earlier tokens. Its last start counts,
-    /// since nothing tells when it began to use its key.
+    /// Whether the API server of a main has run for so long that kubelets have replaced all earlier tokens. The time counts from
+    /// its last start, since no record shows when it began to use its key.
     fn has_signed_long_enough(&self, main: &NodeName) -> bool {
         let record = self.observed.host(main).and_then(|host| host.files.get(&start_record(APISERVER))?.known());
         let started = record.and_then(FileSeen::written_at);
@@ -228,7 +228,8 @@ impl<'a> KeyChange<'a> {
     }
 }
 
-/// Returns what has to happen before a host may lose this value. Without the last copy of a key for Secrets, they are lost.
+/// Returns a condition to wait for before this value may be deleted from a host. If the last copy of a key for Secrets is
+/// deleted, these Secrets are lost.
 pub(crate) fn needed_by_secrets(spec: &Spec, observed: &Observed, what: Holding) -> Option<String> {
     if what.kind() != Some(KeyKind::Encryption) {
         return None;
@@ -276,7 +277,7 @@ pub(crate) fn running_keys(observed: &Observed, main: &NodeName, kind: KeyKind) 
     };
     let Some(stamp) = &seen.stamp else { return Fact::Unknown("it has not noted them at its start".to_owned()) };
     let has_read = |path: Option<&str>| path.is_some_and(|path| stamp.0.contains_key(path));
-    // The public part of a key accepts what the key has signed. A key without a public part does both.
+    // An API server accepts a key if it has read the public part, or the secret part of a key without a public part.
     let is_accepted = |key: &Holding| has_read(key.public_path().or(key.private_path()));
     let accepted: BTreeSet<KeyNumber> = KeyNumber::all().filter(|number| is_accepted(&kind.key(*number))).collect();
     let list = stamp.0.get(ENCRYPTION_KEYS);

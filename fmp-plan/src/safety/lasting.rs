@@ -1,5 +1,5 @@
-//! Refuses changes to what a node keeps as long as it lives: its role, its name, and the address of a main. The module
-//! `settings` does so for values that last as long as the cluster.
+//! Refuses changes to the permanent properties of a node: its role, its name, and the address of a main. The module `settings`
+//! does the same for permanent properties of the cluster.
 //!
 //! On each single host such a change looks like any other edit, but together the edits would take the cluster apart.
 
@@ -43,8 +43,8 @@ pub(crate) fn judge(spec: &Spec, desired: &Desired, observed: &Observed) -> Resu
     if refused.is_empty() { Ok(consents) } else { Err(refused) }
 }
 
-/// Refuses another role for a main whose member still votes. The main would go on voting, while all other nodes are
-/// told that it has no apiserver.
+/// Refuses another role for a main whose member still votes. The main would continue to vote, while all other nodes are told that
+/// it has no apiserver.
 fn refused_main_roles(spec: &Spec, observed: &Observed) -> Vec<Waiting> {
     let Fact::Known(etcd) = &observed.etcd else { return Vec::new() };
     let nodes_of_other_roles = spec.nodes.iter().filter(|(_, node)| node.role != Role::Main);
@@ -60,8 +60,8 @@ fn refused_main_roles(spec: &Spec, observed: &Observed) -> Vec<Waiting> {
     votes.map(waiting).collect()
 }
 
-/// Refuses another role for a work node, or for the machine that stores images. Its programs would go on running, and
-/// its data and certificates would stay.
+/// Refuses another role for a work node, or for the machine that stores images. Its programs would continue to run, and its data
+/// and certificates would stay.
 fn refused_role_changes(spec: &Spec, observed: &Observed) -> Vec<Waiting> {
     let changed = spec.nodes.iter().filter_map(|(name, node)| {
         let role = role_in_use(observed, name, node.role)?;
@@ -99,8 +99,8 @@ fn role_in_use(observed: &Observed, name: &NodeName, wanted: Role) -> Option<Rol
     (is_in_use && !is_main).then_some(Role::Work)
 }
 
-/// Refuses another address for a main that lives. Members of etcd know each other by their addresses, and their
-/// certificates name these addresses. If the machine is gone, its replacement may have another address.
+/// Refuses another address for a main that is in use. Members of etcd know each other by their addresses, and their certificates
+/// name these addresses. If the machine is gone, its replacement may have another address.
 fn refused_address_changes(spec: &Spec, observed: &Observed) -> Vec<Waiting> {
     let Fact::Known(etcd) = &observed.etcd else { return Vec::new() };
     let moved = spec.mains().filter_map(|(name, node)| {

@@ -83,9 +83,8 @@ fn capabilities_of_unit(node: &NodeName, unit: &str) -> BTreeSet<Capability> {
         "kube-controller-manager.service" => BTreeSet::from([Capability::ControllerManager(node.clone())]),
         "kube-scheduler.service" => BTreeSet::from([Capability::Scheduler(node.clone())]),
         BACKUP_TIMER => BTreeSet::new(),
-        // Pods go on running while any other unit of FMP restarts. But these units show a bad configuration first: a
-        // load balancer or kubelet that does not come back takes its node away. So these units restart node by node,
-        // since a restart on all nodes at once could take all nodes away.
+        // Pods continue to run while any other unit of FMP restarts. But with a bad configuration, a load balancer or kubelet
+        // does not come back, and its node is lost. So these units restart node by node.
         _ => BTreeSet::from([Capability::Pods(node.clone())]),
     }
 }
@@ -112,8 +111,8 @@ pub(crate) fn permit_among(
             Capability::Membership(node) => (node, quorum::membership_ground(spec, &observed.etcd, disrupts)),
             Capability::Apiserver(node) => (node, apiserver_ground(spec, observed, disrupts)),
             Capability::Pods(node) => (node, nodes.ground(disrupts)),
-            // The controller manager or scheduler of another main takes the lead. With a single main, the apiserver and
-            // its pods go on without controllers for a while.
+            // Another main's controller manager or scheduler becomes the leader. With a single main, the apiserver and the pods
+            // work without controllers for a while.
             Capability::ControllerManager(_) | Capability::Scheduler(_) => continue,
         };
         let Some(ground) = ground else { continue };

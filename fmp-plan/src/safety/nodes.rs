@@ -65,8 +65,8 @@ impl<'a> Nodes<'a> {
             Fact::Unknown(why) => return Some(Ground::Unseen { what: Unseen::Nodes, why: why.clone() }),
         };
         let taken: BTreeSet<&NodeName> = disrupts.iter().filter_map(pods_of).collect();
-        // If FMP has begun to empty all of these nodes, each of them may go on. Otherwise two such nodes would wait for
-        // each other for ever.
+        // If FMP has begun to drain all of these nodes, their steps may continue. Otherwise two such nodes would wait for each
+        // other forever.
         let all_are_emptying = taken.iter().all(|node| self.emptying.contains(node) || is_missing_or_empty(api, node));
         let emptying = self.emptying.iter().filter(|_| !all_are_emptying);
         let away: Vec<&NodeName> =

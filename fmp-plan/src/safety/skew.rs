@@ -1,9 +1,9 @@
 //! Decides which versions of Kubernetes' programs may run beside each other.
 //!
-//! The module has [upstream's rules](https://kubernetes.io/releases/version-skew-policy/) as data, and finds out which
-//! versions run. A running process tells its version by the path of the program that it started. If a host does not
-//! answer, its Node tells the version of its kubelet. The module does not order steps: an edge of the plan's graph
-//! makes kubelets restart after all apiservers.
+//! The module has [upstream's rules](https://kubernetes.io/releases/version-skew-policy/) as data, and finds out which versions
+//! run. The version of a running process is read from the path of its program. If a host does not answer, the version of its
+//! kubelet is read from its Node. The module does not order steps: an edge of the plan's graph makes kubelets restart after all
+//! apiservers.
 
 #[cfg(test)]
 mod tests;
@@ -31,7 +31,7 @@ enum Part {
     Proxy,
 }
 
-/// What upstream's policy says about one part.
+/// The limits that upstream's policy sets for one part.
 struct Rule {
     part: Part,
     /// The name of the program. Its systemd unit has the same name.
@@ -246,9 +246,9 @@ impl Versions {
         if let Some(oldest) = oldest.filter(is_behind) {
             return Some(refusal_to_skip_minor(oldest));
         }
-        // An upgrade may have been cut off after an apiserver was restarted and before its controller followed. If the
-        // controller is two minor versions behind the wanted one, the controller and the apiserver would wait for each
-        // other. So the controller's next minor version has to come first.
+        // An upgrade may have been interrupted after an apiserver was restarted and before its controller followed. If the
+        // controller is two minor versions behind the wanted one, the controller and the apiserver would wait for each other. So
+        // the controller's next minor version has to come first.
         let newest = apiservers().filter(|(_, seen)| seen.runs).map(|(_, seen)| seen.version.minor).max();
         let follows = |((part, _), seen): &(&PartOnNode, &PartVersion)| {
             part.rule().apiservers == ApiserverChoice::SameMain
@@ -265,8 +265,8 @@ impl Versions {
     /// the same main's apiserver before a controller. If a rule is already broken, steps that repair the rule or make
     /// it no worse are not held up.
     ///
-    /// `is_raised` tells whether a main's apiserver has the wanted version, or gets that version in this plan with
-    /// nothing in the way.
+    /// `is_raised` returns whether a main's apiserver has the wanted version, or gets it by a step of this plan that is not
+    /// blocked.
     pub(crate) fn blocked(&self, node: &NodeName, unit: &str, is_raised: impl Fn(&NodeName) -> bool) -> Option<String> {
         let part = Part::of_unit(unit).filter(|_| self.changes)?;
         let current = self.seen.get(&(part, node.to_string())).and_then(Fact::known);
@@ -330,8 +330,8 @@ impl Versions {
             })
     }
 
-    /// What has to be waited for if `part` on the node `name` runs with a minor version below `least`, or with an
-    /// unknown version. Returns `None` if the part is new enough or does not run.
+    /// Returns a condition to wait for if `part` on the node `name` runs with a minor version below `least`, or with an unknown
+    /// version. Returns `None` if the part is new enough or does not run.
     fn reason_to_wait_for(&self, part: Part, name: &str, fact: &Fact<PartVersion>, least: u16) -> Option<String> {
         match fact {
             Fact::Absent => None,
@@ -395,8 +395,8 @@ impl Versions {
     }
 }
 
-/// Returns whether the next plan would begin an upgrade to another minor version of Kubernetes. Such an upgrade should begin
-/// only if it can come to its end, since there is no way back.
+/// Returns whether the next plan would begin an upgrade to another minor version of Kubernetes. Such an upgrade should begin only
+/// if it can be completed, since there is no way back.
 pub fn begins_minor_upgrade(spec: &Spec, observed: &Observed) -> bool {
     Versions::new(spec, &Desired::default(), observed).is_before_upgrade()
 }
@@ -484,7 +484,7 @@ fn version_in_unit_file(file: &FileSeen, rule: &Rule, runs: bool) -> Fact<PartVe
     version.map_or(Fact::Absent, |version| Fact::Known(PartVersion { version, runs }))
 }
 
-/// Adds the versions of kubelets and proxies that Nodes tell, where the hosts say nothing.
+/// Adds the versions of kubelets and proxies from Node objects, for hosts that did not report them.
 fn add_versions_from_nodes(seen: &mut BTreeMap<PartOnNode, Fact<PartVersion>>, api: &Fact<Api>) {
     let Fact::Known(api) = api else { return };
     for (name, node) in api.nodes.iter().filter(|(_, node)| !node.kubelet_version.is_empty()) {
@@ -496,7 +496,7 @@ fn add_versions_from_nodes(seen: &mut BTreeMap<PartOnNode, Fact<PartVersion>>, a
         for part in [Part::Kubelet, Part::Proxy] {
             let at = (part, name.clone());
             match seen.get(&at) {
-                // The answer of a host counts more than its Node. If a host answers that it has no kubelet, the Node is
+                // The answer of a host takes precedence over its Node. If a host answers that it has no kubelet, the Node is
                 // about an earlier machine.
                 Some(Fact::Known(_) | Fact::Absent) => {}
                 Some(Fact::Unknown(_)) | None => _ = seen.insert(at, fact()),

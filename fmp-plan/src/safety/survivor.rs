@@ -1,4 +1,4 @@
-//! Decides whether etcd may go on with the data of one main, after a quorum of its members lost their data for good.
+//! Decides whether etcd may continue with the data of one main, after a quorum of its members permanently lost their data.
 //!
 //! The lost members may have acknowledged changes that the remaining main never received. So a person has to agree, by a
 //! consent that names the etcd that ends. And no lost member may come back with its data: together they could form the old
@@ -18,14 +18,14 @@ use super::{
     peer_url,
 };
 
-/// What can become of an etcd that does not answer.
+/// The ways in which an etcd that does not answer can recover.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Outlook<'a> {
-    /// etcd may get its quorum back by itself, or there is no data with which it could go on.
+    /// etcd may get its quorum back by itself, or there is no data with which it could continue.
     Open,
-    /// A quorum is lost for good. Nothing can be done before this condition holds.
+    /// The quorum is permanently lost. Nothing can be done before this condition holds.
     Lost(String),
-    /// etcd may go on with the data of this main, by these consents.
+    /// etcd may continue with the data of this main, because of these consents.
     Agreed {
         /// The main that still has its data.
         survivor: &'a NodeName,
@@ -43,7 +43,7 @@ struct Mains<'a> {
     without_data: usize,
     /// Mains that may have data, each with the reason why this is unknown.
     unseen: Vec<(&'a NodeName, &'a str)>,
-    /// The consents that say that a machine is gone for good, as far as they count here.
+    /// The consents that declare a machine destroyed, for mains that do not answer.
     destroyed: BTreeSet<String>,
     /// Whether all members with data run now, and belong to an etcd that was alive. A member that does not run may only have to be
     /// started.
@@ -62,7 +62,7 @@ impl<'a> Mains<'a> {
                     mains.with_data.push(name);
                     mains.is_running &= (host.etcd_born || was_alive) && has_tried_to_run(host);
                 }
-                // This main has left etcd, unless a person says that it was lost.
+                // A retired main that has left etcd is not counted, unless a consent declares it destroyed.
                 Some(Fact::Known(_) | Fact::Absent) if leaves && !spec.is_destroyed(name) => {}
                 Some(Fact::Known(_) | Fact::Absent) => mains.without_data += 1,
                 Some(Fact::Unknown(_)) | None if new.contains(name) => mains.without_data += 1,
@@ -83,8 +83,8 @@ impl<'a> Mains<'a> {
     }
 }
 
-/// Whether the etcd of members that were never ready themselves was alive. Otherwise it is just being installed: no host shows that
-/// it ever had a quorum, or a person has given up the etcd before it.
+/// Whether the cluster's etcd was alive, even if the remaining members were never ready. The answer is no during an installation:
+/// then no host shows an earlier quorum, or a consent has given up the previous etcd.
 fn was_alive(spec: &Spec, observed: &Observed) -> bool {
     let is_given_up = |name| spec.consents.contains(&Spec::word_that_loses(name));
     signs(spec, observed).next().is_some() && !etcd_name(spec, observed).is_some_and(is_given_up)
@@ -105,7 +105,7 @@ fn has_tried_to_run(host: &Host) -> bool {
     host.units.get(ETCD).and_then(Fact::known).is_some_and(|unit| !unit.is_down() || !unit.condition)
 }
 
-/// Decides what can become of the cluster's etcd.
+/// Decides whether and how the cluster's etcd can recover.
 pub(crate) fn outlook<'a>(spec: &'a Spec, observed: &'a Observed) -> Outlook<'a> {
     outlook_with_new_machines(spec, observed, &BTreeSet::new())
 }
@@ -174,8 +174,8 @@ fn advice_with_consent(
     )
 }
 
-/// Returns what to wait for if etcd has no quorum because mains do not answer. Their machines may be gone, which only a person can
-/// know.
+/// Returns what to wait for if etcd has no quorum because mains do not answer. Only the user can know whether their machines are
+/// gone.
 pub(crate) fn mains_to_bring_back(spec: &Spec, observed: &Observed) -> Option<String> {
     let mains = Mains::new(spec, observed, &BTreeSet::new());
     let lacks_quorum = matches!(observed.etcd, Fact::Unknown(_)) && mains.with_data.len() < mains.quorum();
@@ -194,7 +194,7 @@ pub(crate) fn mains_to_bring_back(spec: &Spec, observed: &Observed) -> Option<St
     ))
 }
 
-/// Decides whether etcd may go on with the data of `node` now, just before the step that does this. `new` has the nodes whose
+/// Decides whether etcd may continue with the data of `node` now, just before the step that does this. `new` has the nodes whose
 /// machines are being created.
 ///
 /// # Errors

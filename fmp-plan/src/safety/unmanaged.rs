@@ -1,7 +1,7 @@
 //! Finds machines that still belong to the cluster although FMP gives them no new keys: `cluster.toml` does not name them, or
 //! names them under `[retired]`.
 //!
-//! Such a machine goes on with the keys that it has. If these keys were replaced meanwhile, etcd could lose its quorum, and
+//! Such a machine continues to use its present keys. If these keys were replaced meanwhile, etcd could lose its quorum, and
 //! Secrets would be written that no other main can read. So a replacement neither begins nor ends while there is one.
 
 use fmp_core::{

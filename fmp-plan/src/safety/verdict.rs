@@ -23,7 +23,7 @@ pub enum Verdict {
     Consented {
         /// The consents that allow the disruptions, as `cluster.toml` has them: `outage main-1`.
         consents: BTreeSet<String>,
-        /// What each rule counted.
+        /// The facts that each rule has counted.
         grounds: Vec<Ground>,
     },
     /// The disruptions would break something that works, or they can't be judged.
@@ -44,13 +44,13 @@ impl Verdict {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Refusal {
-    /// What the rule counted that refuses the disruption.
+    /// The facts counted by the rule that refuses the disruption.
     pub ground: Ground,
     /// The consent that would allow the disruption. `None` if no consent can allow it.
     pub consent: Option<String>,
 }
 
-/// What one safety rule counted.
+/// The facts that one safety rule has counted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "rule", deny_unknown_fields)]
 pub enum Ground {

@@ -292,7 +292,7 @@ impl Lab {
         }
     }
 
-    /// Adds the questions that `asked` has answers to. Hosts have nothing of what they were not asked about before.
+    /// Adds the paths and units that `asked` has answers for, and that this observation lacks. They are added as absent.
     pub(crate) fn add_questions_of(&mut self, asked: &Observed) {
         for (name, host) in &asked.hosts {
             let (Some(Fact::Known(here)), Fact::Known(asked)) = (self.seen.hosts.get_mut(name), host) else { continue };

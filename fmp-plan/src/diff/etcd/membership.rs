@@ -29,8 +29,8 @@ pub(crate) fn member_facts(observed: &Observed) -> impl Iterator<Item = FactKey>
 pub(crate) struct Joining {
     /// The handle of the member's resource.
     pub(crate) member: Handle,
-    /// Whether members that join later have to wait for this change. They find another list of members then, or etcd accepts
-    /// them only when this voter answers.
+    /// Whether members that join later have to wait for this change. They do if the change alters the list of members, or if etcd
+    /// accepts new members only after this voter answers.
     pub(crate) is_awaited: bool,
 }
 
@@ -92,7 +92,7 @@ pub(super) fn is_late_first_member(sides: Sides<'_>, etcd: &Etcd, name: &NodeNam
     !member.started && !is_born && id.as_ref() == Some(&member.id) && has_exactly_first_members(sides.spec, etcd)
 }
 
-/// The id of the cluster, as far as a main tells it.
+/// The id of the cluster, from the first main that reports one.
 fn cluster_id(sides: Sides<'_>) -> Option<&str> {
     sides.spec.mains().find_map(|(name, _)| sides.observed.host(name)?.cluster_id.known()).map(String::as_str)
 }

@@ -111,7 +111,7 @@ fn delta_without_data(sides: Sides<'_>, etcd: &Etcd, host: &HostView<'_>, peer_u
              \"main\"`, and where its machine is gone for good `consent = [\"{}\"]`",
             Spec::word_that_destroyed(format_args!("{node}-old"))
         )),
-        // The member still has its data, so this main is not the one that runs it.
+        // The member is healthy although this main runs no etcd. So another machine runs the member.
         Some(member) if member.healthy == Fact::Known(true) && !is_etcd_running(host) => Delta::blocked(format!(
             "no other machine answers at {peer_url}: etcd's member there is healthy, and {node} runs none"
         )),

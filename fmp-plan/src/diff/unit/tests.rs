@@ -205,7 +205,8 @@ fn clients_of_the_api_are_restarted_if_their_node_was_deleted() {
     assert!(step(&plan, STEP).after.iter().any(|earlier| earlier.as_str() == "work-1/node-object"));
 }
 
-/// A run was killed after it created the Node again. The kubelet registers last, so until then the next plan restarts all of them.
+/// A run was killed after it created the Node again. The kubelet registers last, so until then the next plan restarts all clients
+/// of the API on this node.
 #[test]
 fn clients_of_the_api_are_restarted_if_their_kubelet_has_not_registered() {
     let mut lab = Lab::settled(3, 2);

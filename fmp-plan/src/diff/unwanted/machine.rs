@@ -39,8 +39,8 @@ impl<'a> Departure<'a> {
         Err(format!("it answers, so that what runs there can be stopped: {why}; {}", self.advice_for_lost_machine()))
     }
 
-    /// Returns the units that run on a machine that answers, if it is the machine of the leaving node. Then a consent that
-    /// calls the machine destroyed does not count. If the machine has another owner now, the consent is about the node that
+    /// Returns the state of a machine that answers. If it is still the machine of the leaving node, the result has its running
+    /// units, and a consent that calls it destroyed is ignored. If it has another owner now, the consent applies to the node that
     /// ran there before.
     fn state_of_answering_host(self, host: &Host) -> Result<MachineState, String> {
         let address = self.node.address;
@@ -94,8 +94,8 @@ impl<'a> Departure<'a> {
         is_same && host.cluster_id.known().is_some() && mains.any(|main| main.cluster_id == host.cluster_id)
     }
 
-    /// The units of FMP that run on the host, or would run after a reboot. If FMP's unit file is gone, a package may have brought
-    /// a unit of the same name. FMP's own unit has recorded its start.
+    /// The units of FMP that run on the host, or would run after a reboot. If FMP's unit file is gone, a unit of the same name
+    /// may belong to a package. It counts as FMP's only if it has a stamp of its start.
     fn running_units(self, host: &Host) -> Result<Vec<Arc<str>>, String> {
         let has_file = |unit: &str| !matches!(host.files.get(&unit_file(unit)), Some(Fact::Absent));
         let has_started = |fact: &Fact<UnitSeen>| fact.known().is_some_and(|unit| unit.stamp.is_some());

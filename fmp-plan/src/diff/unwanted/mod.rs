@@ -33,8 +33,8 @@ use crate::{
     safety,
 };
 
-/// Returns everything that has to be removed, and notes about things that stay. `flanneld` is what a flanneld waits for that
-/// differs and does not change with this plan.
+/// Returns everything that has to be removed, and notes about things that stay. If a flanneld unit differs and this plan does not
+/// change it, `flanneld` is the condition to wait for.
 pub(super) fn unwanted_extras(sides: Sides<'_>, unread: &Unread, flanneld: Option<String>) -> (Vec<Extra>, Vec<Note>) {
     let (mut extras, mut notes) = objects::unwanted_objects(sides, unread, flanneld);
     extras.extend(sides.spec.nodes.keys().flat_map(|name| unwanted_on_node(sides, name)));

@@ -35,8 +35,8 @@ const KINDS_WITH_CONTENT: [&str; 6] =
 /// The objects that are deleted, by key.
 type Deletions<'a> = BTreeMap<&'a str, Work>;
 
-/// Returns the objects that are deleted or wait, and notes about those that stay. `flanneld` is what a flanneld waits for that
-/// still uses its old rights.
+/// Returns the objects that are deleted or wait, and notes about those that stay. If a flanneld still uses its old rights,
+/// `flanneld` is the condition to wait for.
 pub(super) fn unwanted_objects(sides: Sides<'_>, unread: &Unread, flanneld: Option<String>) -> (Vec<Extra>, Vec<Note>) {
     let (mut going, mut notes) = (Deletions::new(), Vec::new());
     let Ok(Some(api)) = known_api(sides.observed) else { return (Vec::new(), notes) };
@@ -72,9 +72,9 @@ pub(super) fn unwanted_objects(sides: Sides<'_>, unread: &Unread, flanneld: Opti
     (all.map(|(object, delta)| Extra::new(None, &key::object(object), delta)).collect(), notes)
 }
 
-/// Takes the rights that flannelds share out of the deletions while a flanneld may still use them: one that waits for
-/// `flanneld`, one on a host that does not answer, or one on a node that `cluster.toml` does not name and that so stays as it
-/// is. Without these rights the flanneld would not start again. Returns what has to happen first.
+/// Removes the shared role and binding of flanneld from `going` while a flanneld may still use them. Without them this flanneld
+/// would not start again. Returns each kept object with the condition to wait for. A flanneld may still use them if its change
+/// waits (`flanneld`), if its host does not answer, or if `cluster.toml` does not name its node.
 fn rights_in_use(sides: Sides<'_>, flanneld: Option<String>, going: &mut Deletions<'_>) -> Vec<(&'static str, String)> {
     let is_silent = |name: &&NodeName| !matches!(sides.observed.hosts.get(*name), Some(Fact::Known(_) | Fact::Absent));
     let silent = sides.spec.nodes.keys().find(is_silent).map(|name| format!("{name} answers"));
@@ -88,8 +88,7 @@ fn rights_in_use(sides: Sides<'_>, flanneld: Option<String>, going: &mut Deletio
     held.map(|object| (object, until.clone())).collect()
 }
 
-/// Keeps each object that contains another one that stays, and adds a note about it. FMP's record of a kind stays without a
-/// note.
+/// Keeps an object if it contains an object that stays, and adds a note about it. FMP's record of a kind is kept without a note.
 fn keep_occupied_objects(api: &Api, going: &mut Deletions<'_>, notes: &mut Vec<Note>) {
     let stay: Vec<&str> = api.objects.keys().map(String::as_str).filter(|object| !going.contains_key(object)).collect();
     going.retain(|one, _| {
@@ -110,8 +109,8 @@ fn is_record_of_kind(note: &str, object: &str) -> bool {
     note.starts_with(INVENTORY) && note == inventory(object_kind(object))
 }
 
-/// Returns whether `one` is deleted after `other`. Objects of kinds that others defined are deleted before those of
-/// Kubernetes' own kinds, since a program among the latter may have to release them.
+/// Returns whether `one` is deleted after `other`. Custom resources are deleted before objects of built-in kinds, since one of
+/// these may run the operator that has to release them.
 pub(crate) fn goes_after(one: &str, other: &str) -> bool {
     has_inside(one, other) || is_foreign(object_kind(other)) && !is_foreign(object_kind(one))
 }
@@ -250,7 +249,7 @@ mod tests {
         let mut lab = Lab::settled(3, 2);
         lab.spec.settings = SettingsVersion::V2;
         let deletions = FLANNELD_RIGHTS.map(|object| format!("cluster/object/{object}"));
-        // What hosts were not asked about has to wait, and so does every flanneld.
+        // The hosts were not asked about the new resources yet, so these resources and every flanneld wait.
         let plan = lab.plan();
         for deletion in &deletions {
             assert!(waits(&plan, deletion).is_some_and(|until| until.ends_with("flanneld.service is settled")));
@@ -276,7 +275,7 @@ mod tests {
         for deletion in &deletions {
             assert!(waits(&plan, deletion).is_some_and(|until| until.starts_with("work-1 answers")), "{deletion}");
         }
-        // A node whose table was merely deleted goes on with its old flanneld.
+        // A node whose table was merely deleted keeps its old flanneld.
         lab.spec.nodes.remove("work-1");
         let plan = lab.plan();
         for deletion in &deletions {

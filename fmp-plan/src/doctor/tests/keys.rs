@@ -9,7 +9,7 @@ use super::*;
 
 const DAY_S: i64 = 86_400;
 
-/// The doctor's words about a cluster with these keys, the newest of which has existed for `days`.
+/// The doctor's report about a cluster with these keys. The newest key has existed for `days` days.
 fn told(used: u8, accepted: &[u8], days: i64) -> Option<(String, Fix)> {
     let number = |at: &u8| KeyNumber::try_from(*at).unwrap();
     let set = KeySet { used: number(&used), accepted: accepted.iter().map(number).collect() };

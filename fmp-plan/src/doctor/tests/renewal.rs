@@ -53,7 +53,7 @@ fn a_certificate_that_its_node_did_not_renew_is_found_before_a_plan_renews_it() 
     check(&with_certificate(50, ""), &[("work-1", Kind::Certificate, true)]);
 }
 
-/// Without a timer of their own, certificates end a year after the last `fmp apply`, and the cluster with them.
+/// Without a renewal timer, certificates expire a year after the last `fmp apply`, and the cluster stops working.
 #[test]
 fn certificates_that_no_node_renews_are_found_two_months_before_they_expire() {
     let with_days = |days: i64, settings| {

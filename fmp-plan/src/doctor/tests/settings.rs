@@ -1,4 +1,4 @@
-//! Settings of `cluster.toml` that harm a cluster which runs.
+//! Tests settings of `cluster.toml` that harm a running cluster.
 
 use fmp_core::{
     profile::KernelIs,
@@ -7,7 +7,7 @@ use fmp_core::{
 
 use super::*;
 
-/// What the doctor says about a cluster with these flags of the API servers.
+/// The doctor's report about a cluster with these flags of the API servers.
 fn told(flags: &[(&str, &str)]) -> Vec<(Severity, String)> {
     let flags = || flags.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
     let lab = Lab::settled_as(3, 1, |spec| spec.apiserver.flags.extend(flags()));

@@ -136,7 +136,7 @@ fn no_authority_goes_while_its_certificates_are_in_use() {
         assert!(until.starts_with("no certificate of the authority etcd-ca is in use"), "{until}");
         assert!(until.contains("write `use = 2` and `accept = [1, 2"), "{until}");
     }
-    // Without the table, the first authority would count again.
+    // Without the table, the first authority would be the wanted one again.
     let mut lab = etcd(2, &[2]);
     lab.rewrite(|spec| spec.keys = Keys::default());
     let plan = lab.plan();
@@ -154,7 +154,8 @@ fn a_prepared_authority_can_be_given_up() {
     assert_eq!(*shared, [second(Authority::Etcd).holding()]);
 }
 
-/// The host was off while the others changed to another authority. Nothing of the old one is left to go back to.
+/// The host was off while the others changed to another authority. The old authority is deleted, so the cluster can't go back to
+/// it.
 #[test]
 fn a_main_that_comes_back_with_old_certificates_gets_new_ones() {
     let mut lab = etcd(2, &[2]);

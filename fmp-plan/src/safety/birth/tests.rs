@@ -34,7 +34,7 @@ fn lab_with_replaced_mains(mains: u8, works: u16, consents: &[&str]) -> Lab {
     lab
 }
 
-/// An installation was cut off: the hosts have the cluster's id, but no etcd or kubelet was ever alive.
+/// An installation was interrupted: the hosts have the cluster's id, but no etcd or kubelet was ever alive.
 fn lab_with_interrupted_installation(mains: u8, works: u16, consents: &[&str]) -> Lab {
     let mut lab = lab_with_replaced_mains(mains, works, consents);
     (1..=works).for_each(|work| lab.unstarted(&format!("work-{work}"), "kubelet.service"));
@@ -171,8 +171,8 @@ fn a_consent_is_used_once() {
     check_refused(&lab, &["lose-etcd 0123456789ab-2"]);
 }
 
-/// Both a run that broke off after the birth and a consent that was given long before end with a new number of the
-/// etcd.
+/// The etcd gets a new number in both cases: if a run was interrupted after it started the etcd, and if the consent was given
+/// long before.
 #[test]
 fn a_consent_that_names_an_etcd_that_lives_is_used_up() {
     let mut lab = Lab::agreed(3, 1, &[CONSENT]);
@@ -192,7 +192,7 @@ fn a_joining_host_gets_a_note_about_the_current_etcd() {
     assert!(comes_after(&lab.plan(), "work-2/etcd-note", "work-2/trust"));
 }
 
-/// If there is no work node that shows a sign, mains that are replaced one after the other have to note the etcd.
+/// If no work node shows that the cluster had an etcd, each main that replaces another one has to record this.
 #[test]
 fn a_main_that_takes_the_place_of_one_without_quorum_notes_that_there_was_an_etcd() {
     let mut lab = Lab::settled(3, 0);

@@ -105,7 +105,7 @@ fn virtual_disks_with_equal_ids_are_used_by_two_nodes() {
     assert_eq!([NODE, "work-2"].map(|node| waits(&plan, &format!("{node}/volume"))), [None, None]);
 }
 
-/// An earlier run began to set up the disk of `NODE` and was cut off.
+/// An earlier run began to set up the disk of `NODE` and was interrupted.
 fn lab_with_unfinished_volume() -> Lab {
     let mut lab = Lab::stored(1, 2);
     let uuid = lab.disk(NODE).uuid.clone();

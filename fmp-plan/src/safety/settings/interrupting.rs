@@ -97,7 +97,7 @@ fn former_name(spec: &Spec, desired: &Desired, observed: &Observed) -> Option<St
     for (main, node) in spec.mains() {
         let main_address = format!("IP:{}", node.address);
         let seen = observed.host(main).and_then(|host| host.certificates.get(APISERVER_CERTIFICATE)?.known());
-        // A certificate that lacks the current address of its main says nothing of the entrance.
+        // A certificate without the current address of its main is outdated, so its names don't identify the entrance.
         let seen = seen.filter(|seen| seen.names.contains(&main_address));
         let wanted = desired.find(&ResourceId::node(main, key::certificate(APISERVER_CERTIFICATE)));
         let (Some(seen), Some(Resource::Certificate(wanted))) = (seen, wanted.map(|at| desired.resource(at))) else {
@@ -106,7 +106,7 @@ fn former_name(spec: &Spec, desired: &Desired, observed: &Observed) -> Option<St
         mains += 1;
         seen.names.difference(&wanted.request.names).for_each(|name| *lost_names.entry(name).or_default() += 1);
     }
-    // A name that at most half of the mains have is a name of single mains, and not of the entrance.
+    // A name counts as the entrance's only if more than half of the mains have it.
     let (name, _) = lost_names.into_iter().find(|(_, count)| count * 2 > mains)?;
     name.split_once(':').map(|(_, name)| name.to_owned())
 }
@@ -187,7 +187,7 @@ fn changed_cgroup_driver(spec: &Spec, observed: &Observed) -> Option<Changed> {
     Some(Changed::new("settings.cgroup-driver", wanted.as_str(), found.as_str()))
 }
 
-/// Finds a change of the snapshotter, which lays the images of running pods over each other.
+/// Finds a change of the snapshotter, which combines the image layers of running pods.
 fn changed_snapshotter(spec: &Spec, observed: &Observed) -> Option<Changed> {
     let snapshotter_of = |node: &Node| spec.profile_of(node).settings.snapshotter.as_str();
     let written = ValueInFile { file: CONTAINERD_CONFIG, before: "\n  snapshotter = \"" };

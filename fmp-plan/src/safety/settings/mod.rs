@@ -1,4 +1,4 @@
-//! Finds changed settings that a living cluster keeps, or changes only by a consent.
+//! Finds changed settings that a running cluster can't change at all, or only with a consent.
 //!
 //! The module recognises a changed setting by what hosts and the API say, never by an earlier `cluster.toml`. What the
 //! change would break or interrupt, and what to do instead, is data in the tables of keys and profile values; see
@@ -37,7 +37,7 @@ impl Changed {
         Self { path, wanted: wanted.into(), found: found.into() }
     }
 
-    /// Returns what a change of the setting means: the first answer in the tables that `choose` accepts.
+    /// Returns the effect of changing the setting: the first effect in the tables that `choose` accepts.
     fn answer<T>(&self, choose: impl Fn(&Change) -> Option<T>) -> T {
         let change = keys::change(self.path).expect("the tables have each setting that is looked for here");
         change.answers().find_map(choose).expect("and the answer by which it is looked for")

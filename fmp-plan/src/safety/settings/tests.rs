@@ -1,4 +1,4 @@
-//! Tests changes to `cluster.toml` or a profile while the cluster lives.
+//! Tests changes to `cluster.toml` or a profile while the cluster is running.
 
 use fmp_core::{
     observed::{Fact, ObjectSeen},
@@ -17,7 +17,7 @@ use crate::{
     testing::{Lab, waits},
 };
 
-/// A living cluster whose `cluster.toml` was edited by `change`.
+/// A running cluster whose `cluster.toml` was edited by `change`.
 fn lab_with_changed_settings(change: impl FnOnce(&mut Spec)) -> Lab {
     let mut lab = Lab::settled(3, 2);
     lab.rewrite(change);

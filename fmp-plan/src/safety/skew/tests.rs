@@ -66,7 +66,7 @@ fn an_upgrade_does_not_begin_while_etcd_has_an_alarm_or_lacks_a_voter() {
     lab.member(2).alarms.clear();
     lab.member(3).healthy = Fact::Known(false);
     assert!(until(&lab).starts_with("etcd's member on main-3 answers"));
-    // An upgrade that has begun goes on.
+    // An upgrade that has begun continues.
     set_running_version(&mut lab, "main-1", "kube-apiserver", "1.29.15");
     assert!(!begins_minor_upgrade(&lab.spec, &lab.seen));
     assert!(has_step(&lab.plan(), "main-2/unit/kube-apiserver.service"));
@@ -289,7 +289,7 @@ fn controllers_are_one_minor_behind_their_apiserver_at_most() {
     assert!(has_step(&plan, "main-1/unit/kube-apiserver.service"));
 }
 
-/// An upgrade was cut off: the apiserver of main-2 still runs 1.28, and its scheduler is down and would start in 1.29.
+/// An upgrade was interrupted: the apiserver of main-2 still runs 1.28, and its scheduler is down and would start in 1.29.
 fn lab_with_older_apiserver() -> Lab {
     let mut lab = Lab::settled(3, 2);
     set_running_version(&mut lab, "main-2", "kube-apiserver", "1.28.15");
@@ -303,8 +303,8 @@ fn a_stopped_controller_starts_after_the_upgrade_of_its_older_apiserver() {
     assert!(comes_after(&plan, "main-2/unit/kube-scheduler.service", "main-2/unit/kube-apiserver.service"));
 }
 
-/// The API does not answer, so no rule can tell what may be restarted. Every etcd has a new configuration and waits for
-/// that.
+/// Makes the API unknown, so the safety rules can permit no restart. Every etcd has a new configuration and waits for its
+/// restart.
 fn silence_api(lab: &mut Lab) {
     lab.seen.api = Fact::Unknown("no apiserver answers".into());
     MAINS.into_iter().for_each(|main| lab.outdate(main, "etcd.service"));

@@ -1,4 +1,4 @@
-//! Tests when etcd may go on with the data of one main, and which consents this needs.
+//! Tests when etcd may continue with the data of one main, and which consents this needs.
 
 use std::collections::BTreeSet;
 
@@ -51,7 +51,7 @@ fn continuations(plan: &Plan) -> Vec<&str> {
         .collect()
 }
 
-/// Checks that etcd does not go on with the data of one main, and that `what` waits with these words.
+/// Checks that etcd does not continue with the data of one main, and that `what` waits with these words.
 #[track_caller]
 fn check_waits(lab: &Lab, what: &str, words: &[&str]) {
     let plan = lab.plan();
@@ -99,7 +99,7 @@ fn etcd_keeps_its_members_while_it_may_get_its_quorum_back() {
     }
 }
 
-/// The first installation had a quorum without this member. Its data may be all that is left, or nothing.
+/// The first installation reached a quorum without this member. The member's data is all that is left, and may be empty.
 #[test]
 fn etcd_goes_on_with_a_member_that_was_never_ready_if_a_host_shows_that_etcd_was_alive() {
     for mains in ["uww", "unw", "unn"] {
@@ -176,7 +176,7 @@ fn the_new_etcd_gets_its_own_name_before_another_main_joins() {
         assert!(comes_after(&plan, &format!("{name}/etcd-note"), CONTINUE), "{name}");
     }
     assert!(!ids(&plan).contains(&"main-1/unit/etcd.service"), "the step of the member starts it");
-    // The run broke off before the notes.
+    // The run was interrupted before the hosts recorded the new etcd.
     let mut lab = Lab::agreed(3, 1, &[CONSENT]);
     lab.wipe(2);
     lab.wipe(3);

@@ -1,10 +1,10 @@
-//! Tests with machines that have another owner by now. Their ledger still names this cluster, because that is how it stays when a node
-//! has left.
+//! Tests with machines that have another owner by now. Their ledger still names this cluster, because the ledger stays on a node
+//! that leaves.
 
 use super::*;
 
-/// A main that has left the cluster, with its table still in the file. Somebody has installed a cluster with kubeadm on it, whose units
-/// have the names of FMP's own.
+/// A main that has left the cluster, with its table still in the file. Its new owner has installed a cluster with kubeadm, whose
+/// units have the same names as FMP's.
 fn lab_with_reused_main() -> Lab {
     let mut lab = lab_with_leaving_mains(&["main-5"]);
     lab.api().nodes.remove("main-5");

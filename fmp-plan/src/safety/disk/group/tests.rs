@@ -108,7 +108,7 @@ fn a_foreign_volume_group_of_the_wanted_name_is_refused() {
     check_refusal(&lab, words);
 }
 
-/// An earlier run was cut off after it had made one of the disks a physical volume.
+/// An earlier run was interrupted after it had made one of the disks a physical volume.
 fn lab_with_unfinished_volume() -> Lab {
     let mut lab = lab_with_empty_disks();
     let settled = Lab::joined(1, 2).volume(NODE).note.clone().unwrap();
