@@ -31,7 +31,7 @@ pub(crate) fn explain(message: &str) {
 pub(crate) trait Answer {
     fn new(error: ProblemKind, message: impl Display) -> Self;
     fn usage(message: impl Display) -> Self;
-    /// Returns a function that names the file `path` in an error of the system.
+    /// Returns a function that adds the file name `path` to an I/O error.
     fn file(path: &str) -> impl FnOnce(io::Error) -> Self;
 }
 

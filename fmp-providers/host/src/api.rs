@@ -20,10 +20,10 @@ use crate::{answer::Answer as _, kubeconfig::Kubeconfig};
 /// The largest answer that is read. etcd stores no object that is larger than 1.5 MiB, and its JSON is not much longer.
 const ANSWER_BYTES: u64 = 16 << 20;
 
-/// The largest number of objects of a list in one answer. A Node can have 30 kB, most of them names of images.
+/// The largest number of objects of a list in one answer. A Node can have 30 kB, mostly names of images.
 const OBJECTS_IN_ANSWER: u32 = 250;
 
-/// Lets the API answer with the metadata of an object alone
+/// Asks the API for only the metadata of an object
 /// ([reference](https://kubernetes.io/docs/reference/using-api/api-concepts/#metadata-only-fetches)).
 const METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
 const METADATA_OF_LIST: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
@@ -68,7 +68,7 @@ impl Api {
             .unversioned_rustls_crypto_provider(Arc::new(ring));
         let agent = Agent::config_builder()
             .tls_config(tls.build())
-            // A host's proxy is for the outside.
+            // The API is inside the cluster, so the host's proxy is not used.
             .proxy(None)
             .http_status_as_error(false)
             .max_redirects(0)
@@ -98,7 +98,7 @@ impl Api {
         Self::list_in_parts(path, |part| self.get(part))
     }
 
-    /// Returns a list like [`list`](Self::list), but of each object only its metadata.
+    /// Returns a list like [`list`](Self::list), but with only the metadata of each object.
     pub(crate) fn list_names(&self, path: &str) -> Result<Value, Problem> {
         Self::list_in_parts(path, |part| {
             let request = self.agent.get(format!("{}{part}", self.server)).header("accept", METADATA_OF_LIST);
@@ -113,7 +113,7 @@ impl Api {
         loop {
             let mut answer = get(&format!("{path}{mark}limit={OBJECTS_IN_ANSWER}{next}"))?;
             if let Some(Value::Array(mut objects)) = answer.get_mut("items").map(Value::take) {
-                // They are the largest part of a Node, and no command reads them.
+                // The list of images is the largest part of a Node, and no command reads it.
                 let images = objects.iter_mut().filter_map(|object| object.pointer_mut("/status/images"));
                 images.for_each(|images| *images = Value::Null);
                 all.append(&mut objects);
@@ -138,14 +138,14 @@ impl Api {
         answer.object().map_err(|problem| if is_secret { without_values(problem) } else { problem })
     }
 
-    /// Lets the API store an object again, unchanged. The answer has only the metadata of the object.
+    /// Makes the API store an object again, unchanged. The answer has only the metadata of the object.
     pub(crate) fn write_again(&self, path: &str) -> Result<(), Problem> {
         let request = self.agent.patch(format!("{}{path}", self.server)).header("accept", METADATA);
         let request = request.header("content-type", "application/merge-patch+json");
         self.receive(request.send(&b"{}"[..]))?.object().map(drop)
     }
 
-    /// Creates an object. `path` is that of all objects of its kind.
+    /// Creates an object. `path` is the path of the collection for its kind.
     pub(crate) fn create(&self, path: &str, object: &Value) -> Result<Value, Problem> {
         self.send(self.agent.post(format!("{}{path}", self.server)), object)
     }
@@ -242,7 +242,7 @@ pub(crate) fn word(field: &Value) -> &str {
     field.as_str().unwrap_or_default()
 }
 
-/// Writes a word so that it is one part of a URL. Names of roles may contain almost every character.
+/// Percent-encodes a word as one segment of a URL path. Names of roles may contain almost any character.
 pub(crate) fn segment(word: &str) -> String {
     let mut text = String::with_capacity(word.len());
     for byte in word.bytes() {

@@ -49,7 +49,7 @@ impl Arguments {
         self.optional(name)?.ok_or_else(|| Problem::usage(format!("--{name} is missing")))
     }
 
-    /// Whether an argument is there that has no value.
+    /// Whether the flag `name`, an argument without a value, is given.
     pub(crate) fn flag(&mut self, name: &str) -> Result<bool, Problem> {
         match self.0.remove(name) {
             Some(values) if !values.is_empty() => Err(Problem::usage(format!("--{name} has no value"))),

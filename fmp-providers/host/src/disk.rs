@@ -1,6 +1,7 @@
 //! `disk`: says whether a disk may be formatted, by the rule that the planner and the simulator use.
 //!
-//! The script that formats the disk has just examined it (`fmp-providers/src/hosts/disk.sh`) and passes what it found.
+//! The script that formats the disk has just examined it (`fmp-providers/src/hosts/disk.sh`) and passes its findings to this
+//! command.
 
 use std::io;
 

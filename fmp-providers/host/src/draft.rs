@@ -16,8 +16,8 @@ use tempfile::{Builder, NamedTempFile};
 
 use crate::{answer::Answer as _, arguments::Arguments};
 
-/// The beginning of the names of temporary files. The names end with the number of their process, so that FMP removes those that
-/// an interrupted command has left (`sweep` in `fmp-providers/src/hosts/apply/scripts/prelude.sh`).
+/// The beginning of the names of temporary files. The names end with the process id, so that FMP removes those that an
+/// interrupted command has left (`sweep` in `fmp-providers/src/hosts/apply/scripts/prelude.sh`).
 const TEMPORARY: &str = ".fmp-tmp-upload-";
 
 /// The file that a command should write.

@@ -1,4 +1,4 @@
-//! `encrypt`: lets the API write every Secret again, so that it encrypts all of them with the key that it uses now.
+//! `encrypt`: makes the API write every Secret again, so that it encrypts all of them with the key that it uses now.
 //!
 //! The program changes nothing: it sends an empty patch for each Secret. The API then stores a Secret again only if another key
 //! has encrypted it (`stale` in <https://github.com/kubernetes/apiserver/blob/v0.29.15/pkg/storage/etcd3/store.go>). The
@@ -16,7 +16,7 @@ use crate::{
     kubeconfig::Kubeconfig,
 };
 
-/// How often a request for one Secret is sent if the API can't answer.
+/// How many times a request for one Secret is sent if the API can't answer.
 const ATTEMPTS: u32 = 5;
 
 /// The answer after all Secrets were written.

@@ -1,4 +1,4 @@
-//! `fmp-host`: does on a host what a shell can't do well. FMP starts it for one piece of work, after which it ends.
+//! `fmp-host`: does work on a host that a shell can't do well. FMP starts the program for one task, and then it exits.
 //!
 //! The program is static and needs nothing on the host. Like the other programs of the bundle it is only on hosts that FMP
 //! manages. [`HELP`] describes the command line. Content and secrets come over standard input, never as arguments. The answer is
@@ -81,7 +81,7 @@ fn main() -> ExitCode {
     let exit = run(std::env::args_os().skip(1)).unwrap_or_else(|problem| {
         answer::explain(&problem.message);
         let exit = problem.error.exit();
-        // The exit status says the same if nobody reads the output.
+        // A failure to print is ignored, because the exit status also reports the problem.
         _ = answer::print(&problem);
         exit
     });

@@ -1,5 +1,5 @@
-//! `read`: sends several requests to the API at the same time. A `kubectl` for each would need more time to start than the API to
-//! answer.
+//! `read`: sends several requests to the API at the same time. Starting a `kubectl` for each request would take longer than the
+//! requests themselves.
 
 use std::{collections::BTreeMap, io, thread};
 
@@ -19,7 +19,7 @@ use crate::{
     kubeconfig::Kubeconfig,
 };
 
-/// What stands instead of each value of a Secret.
+/// The placeholder for each value of a Secret.
 const HIDDEN: &str = "hidden";
 
 /// The annotation in which `kubectl apply` stores the whole object.

@@ -17,7 +17,7 @@ use crate::{
     draft::{Draft, Target},
 };
 
-/// The first bytes of gzip (RFC 1952) and of a frame of zstd (RFC 8878).
+/// The magic numbers of gzip (RFC 1952) and of a zstd frame (RFC 8878).
 const GZIP: &[u8] = &[0x1f, 0x8b];
 const ZSTD: &[u8] = &[0x28, 0xb5, 0x2f, 0xfd];
 
@@ -57,7 +57,7 @@ fn write(target: &Target, packed: impl Read) -> Result<u64, Problem> {
 
 /// Recognises the format by its first bytes. Content in another format is not packed.
 fn unpacked<'a>(mut packed: impl Read + 'a) -> Result<Box<dyn Read + 'a>, Problem> {
-    // The first read may be shorter than the first bytes of a format.
+    // A single read may return fewer bytes than the magic number of a format has.
     let mut first = Vec::new();
     packed.by_ref().take(ZSTD.len() as u64).read_to_end(&mut first).map_err(unreadable)?;
     let (is_gzip, is_zstd) = (first.starts_with(GZIP), first == ZSTD);

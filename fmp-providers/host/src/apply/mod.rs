@@ -1,7 +1,7 @@
 //! `apply`: sends one object to the API by a server-side apply.
 //!
-//! kubectl can't send this request alone. Since 1.26 it first takes over the fields of everyone who used plain `kubectl apply` on the
-//! object, and then deletes those that the manifest does not have (`migrateToSSAIfNecessary` in
+//! kubectl can't send this request alone. Since 1.26 it first takes over the fields of every field manager that used plain
+//! `kubectl apply` on the object, and then deletes those that the manifest does not have (`migrateToSSAIfNecessary` in
 //! <https://github.com/kubernetes/kubectl/blob/v0.29.15/pkg/cmd/apply/apply.go>).
 
 use std::io;
@@ -17,7 +17,7 @@ use crate::{
     kubeconfig::Kubeconfig,
 };
 
-/// How often the object may change while fields are taken over, before the program gives up.
+/// How many times the object may change while fields are taken over, before the program gives up.
 const ATTEMPTS: u32 = 8;
 
 /// The answer after an object was applied.
@@ -54,7 +54,7 @@ struct Request {
 }
 
 impl Request {
-    /// Applies the object. Takes over fields of other managers only if all that would change are in `taken`.
+    /// Applies the object. Takes over fields of other managers only if all conflicting fields are in `taken`.
     fn apply(&self, mut object: Value, taken: &[String]) -> Result<Value, Problem> {
         let send = |object: &Value, force: &str| {
             let path = format!("{}?{}{force}&fieldValidation=Ignore", self.place, self.query);
@@ -107,7 +107,7 @@ fn place(api: &Api, object: &Value) -> Result<String, Problem> {
     let group = if version.contains('/') { "/apis" } else { "/api" };
     let group = version.split('/').fold(group.to_owned(), |path, part| format!("{path}/{}", segment(part)));
     let known = api.get(&group)?;
-    // A name with a slash is that of a part of an object, such as `deployments/scale`, whose kind may be that of the object.
+    // A name with a slash is a subresource, such as `deployments/scale`. A subresource may have the same kind as the object.
     let is_kind = |resource: &&Value| {
         resource["kind"] == kind.as_str() && resource["name"].as_str().is_some_and(|name| !name.contains('/'))
     };
@@ -123,16 +123,16 @@ fn place(api: &Api, object: &Value) -> Result<String, Problem> {
     Ok(format!("{group}/{resources}/{name}"))
 }
 
-/// Whether other managers own fields, and all of these are to be taken over: each is named, is a part of a named field, or
-/// contains one.
+/// Whether `problem` is a conflict and `taken` covers all conflicting fields. A field is covered if it is in `taken`, is inside a
+/// field there, or contains one.
 fn may_take(problem: &Problem, taken: &[String]) -> bool {
     let is_taken = |field: &str| taken.iter().any(|taken| field.starts_with(taken) || taken.starts_with(field));
     let conflicts = problem.error == ProblemKind::Conflict && !problem.fields.is_empty();
     conflicts && problem.fields.keys().all(|field| is_taken(&as_path(field)))
 }
 
-/// Brings the names of fields from plans and from the API into one form, in which the name of a part begins with that of the
-/// whole: `.spec.containers.[name=web].` is a part of `.spec.containers.`.
+/// Converts field names from plans and from the API to a common form, in which a field's name is a prefix of its children's
+/// names. For example, `.spec.containers.[name=web].` is inside `.spec.containers.`.
 fn as_path(field: &str) -> String {
     let field = field.replace('"', "").replace("[=", "[").replace('[', ".[");
     format!(".{}.", field.trim_start_matches('.'))

@@ -31,7 +31,7 @@ pub(super) struct Snapshot {
     pub(super) keys: u64,
 }
 
-/// Everything that belongs into one backup.
+/// All files of one backup.
 pub(super) struct Content {
     pub(super) description: Backup,
     /// All files except the snapshot, by their names in the archive.
@@ -93,7 +93,7 @@ pub(super) fn encrypt(settings: &BackupSettings, content: &Content, to: &Path) -
     let written =
         age.stdin.take().map_or(Ok(()), |input| content.write(io::BufWriter::with_capacity(PART_BYTES, input)));
     let ended = age.wait_with_output().map_err(not_started)?;
-    // If age ends too early, writing fails too, but only age knows the reason.
+    // If age exits early, writing fails too. Only the error of age gives the reason.
     if !ended.status.success() {
         return Err(program_problem(&command, &ended.stderr));
     }

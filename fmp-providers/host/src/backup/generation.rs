@@ -1,5 +1,5 @@
-//! Tells which of the cluster's etcds runs now. A new one begins when a backup is restored, or when an empty etcd takes the place of
-//! a lost one. FMP notes each one after the first in a file with its number.
+//! Finds out which of the cluster's etcds runs now. A new etcd begins when a backup is restored, or when an empty etcd replaces a
+//! lost one. For each etcd after the first, FMP writes a note: a file named by the etcd's number.
 
 use std::{fs, path::Path, time::UNIX_EPOCH};
 
@@ -28,10 +28,10 @@ impl Generation {
         newest.unwrap_or(Self { number: 1, noted: 0 })
     }
 
-    /// The time from which on backups with this number are those of this etcd, in seconds since 1970.
+    /// The time in seconds since 1970 after which backups with this number belong to this etcd.
     ///
-    /// If all machines were lost, so were their notes, and an earlier etcd may have had the same number. A note from later than `now`
-    /// was written while the clock was ahead, and tells nothing.
+    /// If all machines were lost, so were their notes, and an earlier etcd may have had the same number. A note from later than
+    /// `now` was written while the clock was ahead, and is ignored.
     pub(super) const fn began(&self, now: u64) -> u64 {
         if self.noted <= now { self.noted } else { 0 }
     }

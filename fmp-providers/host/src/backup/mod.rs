@@ -56,7 +56,7 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<Exit, Problem> {
         *note = BackupNote { began, made: None, problem: None, stored };
     })?;
     let result = make(&settings, began);
-    // A backup that was made is good, also if older ones can't be deleted. `fmp doctor` reports that.
+    // The backup counts as made even if older ones can't be deleted. `fmp doctor` reports that failure.
     let problem = match &result {
         Ok(made) => retention::delete_oldest(&settings, Path::new(&made.path)).err(),
         Err(problem) => Some(problem.clone()),
@@ -64,7 +64,7 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<Exit, Problem> {
     note::change(&settings.note, |note| {
         note.made = result.as_ref().ok().cloned();
         note.problem = problem.map(|problem| problem.message);
-        // As long as it is neither stored nor refused, it is on its way.
+        // Clear the last upload error, because the upload of the new backup is still pending.
         if note.made.is_some() && settings.storage.is_some() {
             note.stored.get_or_insert_default().problem = None;
         }
@@ -77,8 +77,8 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<Exit, Problem> {
     answer::print(&result?)
 }
 
-/// The folder for files that are not encrypted yet. It is removed when this value is dropped. A program that is killed leaves it,
-/// so systemd and the next run remove it too.
+/// The folder for files that are not encrypted yet. It is removed when this value is dropped. If the program is killed, systemd
+/// or the next run removes the folder.
 struct Work(PathBuf);
 
 impl Work {
@@ -118,7 +118,7 @@ fn make(settings: &BackupSettings, created: u64) -> Result<MadeBackup, Problem> 
     check_free_space(settings, &work.0, database_bytes)?;
     let content = Content::read(settings, created, snapshot::take(settings, &work.0.join(SNAPSHOT))?)?;
     let path = directory.join(content.description.file_name_of_etcd(Generation::of(settings).number));
-    // Other mains may use the same directory. What an interrupted run has left there is overwritten.
+    // Other mains may use the same directory. A partial file that an interrupted run has left there is overwritten.
     let unfinished = directory.join(format!(".{}.unfinished", settings.node));
     let finish = || -> io::Result<_> {
         let mut file = File::open(&unfinished)?;

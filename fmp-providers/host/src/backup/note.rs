@@ -1,4 +1,4 @@
-//! The note that a backup leaves about how it ended.
+//! The status file that records how the last backup ended.
 
 use std::{fs, fs::File};
 

@@ -1,7 +1,7 @@
 //! Decides which backups are deleted.
 //!
-//! Only backups of the same etcd count. So those with lost data stay after the cluster got an empty etcd, and those of another cluster
-//! with the same name too: it may share the place, or be the one that was lost.
+//! Only backups of the same etcd are deleted. So the backups of a lost etcd stay after the cluster got an empty one. Backups of
+//! another cluster with the same name stay too: that cluster may share the location, or may be the one that was lost.
 
 use std::{ffi::OsStr, fs, io, path::Path};
 
@@ -27,7 +27,7 @@ pub(super) fn delete_oldest(settings: &BackupSettings, made: &Path) -> Result<()
     let earlier = names.filter(|name| name != made).filter_map(|name| {
         let (_, time) =
             id_and_time_of_backup(&settings.cluster, &name).filter(|(id, time)| *id == own_id && *time >= since)?;
-        // Nothing tells when a backup with a time in the future was made. It makes room first.
+        // The real age of a backup with a time in the future is unknown. It counts as the oldest and is deleted first.
         let time = if time > now + CLOCKS_DIFFER_S { 0 } else { time };
         Some((time, name))
     });
@@ -38,8 +38,8 @@ pub(super) fn delete_oldest(settings: &BackupSettings, made: &Path) -> Result<()
     Ok(())
 }
 
-/// Returns which of the earlier backups, each with its time, have to make room if `keep` stay. One of these is the new one, which is not
-/// among them.
+/// Returns the names of the backups to delete so that `keep` backups remain. `earlier` lists the earlier backups with their
+/// times. The new backup is not in this list, but counts toward `keep`.
 pub(super) fn superfluous(mut earlier: Vec<(u64, String)>, keep: u16) -> Vec<String> {
     earlier.sort_unstable_by(|one, other| other.cmp(one));
     earlier.into_iter().skip(usize::from(keep).saturating_sub(1)).map(|(_, name)| name).collect()

@@ -1,4 +1,4 @@
-//! Asks etcd on this main: whether it may be saved, and for a snapshot.
+//! Checks that etcd on this main has current data, and takes a snapshot of it.
 
 use std::{fs::File, path::Path, process::Command};
 
@@ -38,8 +38,8 @@ struct StatusHeader {
 
 /// Makes sure that the member on this main has the newest data, and returns the size of its database.
 ///
-/// A member gives a snapshot also while it is cut off from the others. Backups of its old data would push out those that other mains
-/// make meanwhile.
+/// A member returns a snapshot even while it is cut off from the others. Backups of its outdated data would then cause the
+/// deletion of good backups from other mains.
 pub(super) fn check_member(settings: &BackupSettings) -> Result<u64, Problem> {
     let mut command = Command::new(&settings.etcdctl);
     let members: Vec<EndpointStatus> = json(command.args(["endpoint", "status", "--write-out=json"]))?;
@@ -50,7 +50,7 @@ pub(super) fn check_member(settings: &BackupSettings) -> Result<u64, Problem> {
             return Err(Problem::new(ProblemKind::Program, message));
         }
     }
-    // `etcdctl endpoint health` reads the same key. Only a member that has everything which a majority has stored can answer.
+    // `etcdctl endpoint health` reads the same key. Only a member that has all committed data can answer this read.
     output(Command::new(&settings.etcdctl).args(["get", "health", "--keys-only", "--command-timeout=30s"])).map_err(
         |problem| {
             let message = format!(

@@ -1,7 +1,7 @@
 //! Stores backups in a bucket, and deletes the oldest ones there.
 //!
-//! A backup on the main is good also if the storage fails. So this module only notes what went wrong; `fmp doctor` reports it. Over a
-//! slow line, storing takes hours. It runs as a unit of its own then, so that the next backup is made in time.
+//! The backup on the main is usable even if the upload fails. So this module only records the error, and `fmp doctor` reports it.
+//! An upload over a slow connection takes hours. It runs in a separate unit, so that it does not delay the next backup.
 
 use std::{
     fs::{self, File, TryLockError},
@@ -23,17 +23,17 @@ use fmp_s3::{Keys, Storage, StorageError};
 use super::{generation::Generation, note, retention};
 use crate::answer::{self, Answer as _};
 
-/// How long the service that makes backups waits until the new one is stored, in seconds. With a fast line its end then also says how
-/// that went.
+/// How long the backup service waits for the upload, in seconds. With a fast connection, the upload's result is known when the
+/// service ends.
 const WAIT_S: &str = "20";
 
-/// The age in seconds from which on an unfinished upload counts as given up. The largest etcd, 8 GB, takes three days at 300 kbit/s.
+/// The age in seconds at which an unfinished upload counts as abandoned. The largest etcd, 8 GB, takes three days at 300 kbit/s.
 const GIVEN_UP_S: u64 = 7 * 86_400;
 
-/// Lets systemd store the newest backup in a unit of its own. Returns `false` if this program has to do it.
+/// Starts a separate systemd unit that uploads the newest backup. Returns `false` if this process has to do the upload itself.
 ///
-/// systemd ends the service that makes backups after an hour, so nothing in it may take longer. A program that runs elsewhere has no such
-/// limit.
+/// systemd stops the backup service after an hour, which may be too short for an upload. A process outside this service has no
+/// such limit.
 pub(super) fn store_in_background(settings: &str) -> bool {
     let own = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     let Some(program) = std::env::current_exe().ok().filter(|_| own.lines().any(|line| line.ends_with(unit::BACKUP)))
@@ -43,23 +43,24 @@ pub(super) fn store_in_background(settings: &str) -> bool {
     let mut command = Command::new("timeout");
     command.args([WAIT_S, "systemd-run", "--quiet", "--collect", "--wait", "--property=Nice=10"]);
     command.arg(format!("--unit={}", unit::BACKUP_STORAGE));
-    // Only the settings of the service name the proxy, and the URL of a proxy has no password.
+    // Only the environment of the backup service names the proxy, so the new unit gets a copy. The URL of a proxy has no
+    // password.
     let is_proxy = |name: &str| name.to_ascii_lowercase().ends_with("_proxy");
     command.args(
         std::env::vars().filter(|(name, _)| is_proxy(name)).map(|(name, value)| format!("--setenv={name}={value}")),
     );
     command.arg("--").arg(program).args(["backup", "--store", "--settings", settings]);
     let ended = command.stdin(Stdio::null()).stdout(Stdio::null()).status();
-    // 124: it is still running.
+    // `timeout` exits with 124 if the upload is still running.
     ended.is_ok_and(|status| status.success() || status.code() == Some(124))
 }
 
-/// Stores the newest backup of this main, and others that are made meanwhile. If another process is doing that, nothing remains to be
-/// done.
+/// Uploads the newest backup of this main, and any that are made meanwhile. Does nothing if another process is already uploading.
 pub(super) fn store_newest(settings: &BackupSettings) -> Result<(), Problem> {
     let Some(storage) = &settings.storage else { return Ok(()) };
     let mut tried = None;
-    // A backup that is made just before the lock is released finds it locked, so the note is read again afterwards.
+    // A backup that is made just before the lock is released can't start its own upload. So the loop reads the note again after
+    // releasing the lock.
     while let Some(path) = unstored(settings, tried.as_deref()) {
         let Some(mut running) = Running::begin(settings)? else { return Ok(()) };
         let stored = running.store(settings, storage, &path);
@@ -86,8 +87,8 @@ fn time_of(settings: &BackupSettings, name: &str) -> Option<u64> {
     id_and_time_of_backup(&settings.cluster, name).map(|(_, time)| time)
 }
 
-/// The only process that stores backups of this main. Its file is locked meanwhile, and has the name of the backup that is being sent. So
-/// the next process knows what a killed one has left in the bucket.
+/// The lock that allows only one process to upload backups of this main. The locked file contains the name of the backup that is
+/// being uploaded. So if the process is killed, the next one can abort the unfinished upload.
 struct Running(File);
 
 impl Running {
@@ -110,7 +111,8 @@ impl Running {
         name
     }
 
-    /// Writes the name of the backup that is being sent now. Without it, its parts are found a week later.
+    /// Records the name of the backup that is being uploaded. If this fails, the parts of an interrupted upload are removed only
+    /// after a week.
     fn write(&mut self, name: &str) {
         _ = self.0.set_len(0).and_then(|()| self.0.rewind()).and_then(|()| self.0.write_all(name.as_bytes()));
     }
@@ -147,10 +149,11 @@ fn connect(storage: &StorageSettings) -> Result<Storage, String> {
     Storage::new(storage.bucket.clone(), keys).map_err(|error| with_causes(&error))
 }
 
-/// Deletes the parts of uploads that were given up. `made` is the backup that was stored just now, so it has the storage's time.
+/// Deletes the parts of abandoned uploads. `made` is the backup that was just uploaded. Its time in the bucket is the current
+/// time by the storage's clock.
 fn abort_given_up(settings: &BackupSettings, connection: &Storage, made: &str) {
     let Some((own_id, _)) = id_and_time_of_backup(&settings.cluster, made) else { return };
-    // Without the number of the etcd: mains that were lost have left uploads of an earlier one.
+    // The prefix leaves out the etcd's number, because lost mains may have left uploads of an earlier etcd.
     let of_cluster = format!("{}-{}", settings.cluster, own_id.split_once('.').map_or(own_id, |(id, _)| id));
     match connection.list(made).map(|stored| stored.first().and_then(|stored| stored.time)) {
         Ok(Some(now)) => abort(connection, &of_cluster, |begun| begun.is_some_and(|begun| begun + GIVEN_UP_S < now)),
@@ -161,7 +164,7 @@ fn abort_given_up(settings: &BackupSettings, connection: &Storage, made: &str) {
     }
 }
 
-/// Deletes the oldest backups in the bucket, unless all stay.
+/// Deletes the oldest backups in the bucket, unless the settings keep all backups.
 fn delete_oldest(settings: &BackupSettings, keep: u16, connection: &Storage, made: &str) -> Result<(), StorageError> {
     let Some((own_id, now)) = id_and_time_of_backup(&settings.cluster, made).filter(|_| keep > 0) else {
         return Ok(());
@@ -170,12 +173,12 @@ fn delete_oldest(settings: &BackupSettings, keep: u16, connection: &Storage, mad
     let stored = connection.list(&format!("{}-{own_id}-", settings.cluster))?;
     let earlier = stored.into_iter().filter(|stored| stored.name != made).filter_map(|stored| {
         let named = time_of(settings, &stored.name).filter(|named| *named >= since)?;
-        // If the clock of its main was ahead, a backup has a time at which the storage already had it.
+        // If a main's clock was ahead, the time in the name is later than the upload. So the earlier of both times counts.
         Some((stored.time.map_or(named, |time| time.min(named)), stored.name))
     });
     for name in retention::superfluous(earlier.collect(), keep) {
         match connection.delete(&name) {
-            // The bucket protects it for a while. A later backup deletes it.
+            // A retention period protects this backup. It is deleted after a later upload.
             Err(error) if !error.is_retention() => return Err(error),
             Ok(()) | Err(_) => {}
         }
@@ -183,8 +186,8 @@ fn delete_oldest(settings: &BackupSettings, keep: u16, connection: &Storage, mad
     Ok(())
 }
 
-/// Aborts uploads of backups whose names begin with `begin`, and that began at such a time. If the keys do not permit it, only the journal
-/// says so: a rule of the bucket can do the same.
+/// Aborts the uploads whose names begin with `begin` and whose start time matches `is_given_up`. A failure, such as a missing
+/// permission, is only logged, because a lifecycle rule of the bucket can do the same.
 fn abort(connection: &Storage, begin: &str, is_given_up: impl Fn(Option<u64>) -> bool) {
     let aborted = connection.unfinished(begin).and_then(|uploads| {
         let given_up = uploads.iter().filter(|upload| is_given_up(upload.begun));

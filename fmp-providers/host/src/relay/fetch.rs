@@ -30,10 +30,11 @@ const PART_LIMIT: Duration = Duration::from_secs(15);
 /// After this time a transfer has to be faster than [`SLOWEST`].
 const TRIAL: Duration = Duration::from_secs(20);
 
-/// The speed below which another source is tried, in bytes a second. The operator's computer is hardly slower.
+/// The speed below which another source is tried, in bytes a second. An upload from the operator's computer is rarely slower than
+/// this.
 const SLOWEST: u64 = 256 << 10;
 
-/// How often a transfer may be interrupted. A transfer that was interrupted more often gets on too slowly.
+/// How many times a transfer may be interrupted. With more interruptions it makes too little progress.
 const INTERRUPTIONS: usize = 10;
 
 pub(crate) fn run(mut arguments: Arguments) -> Result<Exit, Problem> {
@@ -50,7 +51,7 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<Exit, Problem> {
     answer::print(&Fetched { bytes: draft.finish()?, failed })
 }
 
-/// The file that other hosts should give.
+/// The file to fetch from other hosts.
 #[derive(Clone, Copy)]
 struct Wanted {
     digest: Digest,
@@ -58,8 +59,8 @@ struct Wanted {
     bytes: Option<u64>,
 }
 
-/// Fills the draft from the first of the sources that has the file undamaged. Goes on where a transfer was interrupted, also with
-/// another source. Returns the sources that failed.
+/// Fills the draft from the first source that has an undamaged copy of the file. An interrupted transfer is resumed, possibly
+/// from another source. Returns the sources that failed.
 fn fill(
     draft: &mut Draft<'_>,
     wanted: Wanted,
@@ -81,7 +82,8 @@ fn fill(
             Ok(()) => {
                 last = format!("{source} has another content");
                 draft.restart()?;
-                // With several givers it is not known whose part is damaged. Without the first one, it will show.
+                // If several sources sent parts, it is unknown which part is damaged. The first source is dropped, and the next
+                // attempt shows whether it was the cause.
                 let bad = givers.first().copied().unwrap_or(source);
                 givers.clear();
                 bad
@@ -103,7 +105,8 @@ fn fill(
     Err(Problem::new(ProblemKind::Unavailable, format!("no host gives the file; {last}")))
 }
 
-/// Adds the missing part of the file to the draft. The outer error is one of this host, the inner one of the connection or of the source.
+/// Adds the missing part of the file to the draft. The outer error is a local failure. The inner error is a failure of the
+/// connection or of the source.
 fn receive(
     draft: &mut Draft<'_>,
     wanted: Wanted,

@@ -1,7 +1,7 @@
 //! Passes files of the bundle on from host to host: `serve` offers them, and `fetch` takes them.
 //!
-//! Both get the same certificate and its key over their standard input. FMP makes them for one run and stores them nowhere. Each side
-//! accepts only the other one that has them too.
+//! Both get the same certificate and its key over their standard input. FMP makes them for one run and stores them nowhere. Each
+//! side accepts only a peer with the same certificate and key.
 //!
 //! A connection transfers one file. The client sends a line `HEX OFFSET`. The server answers with a line that has the length of the
 //! file, and with its content from this offset. If the server does not have the file, the line is `-`.
@@ -81,7 +81,7 @@ fn server_name() -> ServerName<'static> {
 fn cryptography() -> Arc<CryptoProvider> {
     #[expect(deprecated, reason = "it lacks post-quantum algorithms; the content is no secret")]
     let provider = ring::default_provider();
-    // The fastest one on processors for servers.
+    // This cipher suite is the fastest on server processors.
     Arc::new(CryptoProvider { cipher_suites: vec![TLS13_AES_128_GCM_SHA256], ..provider })
 }
 
@@ -89,7 +89,7 @@ fn tls_problem(error: rustls::Error) -> Problem {
     Problem::new(ProblemKind::Input, error)
 }
 
-/// Reads a line of the protocol, without its end.
+/// Reads a line of the protocol, without the line break.
 fn read_line(from: &mut impl BufRead) -> io::Result<String> {
     let mut line = String::new();
     from.take(LINE_BYTES).read_line(&mut line)?;

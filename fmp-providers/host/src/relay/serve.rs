@@ -1,11 +1,11 @@
 //! `serve`: gives files to other hosts, for the time of a run.
 //!
-//! The program starts itself once more. This second process goes on after the first has answered, so that it needs no session of
-//! SSH: some servers allow only one or two. It ends with the SSH connection that started it, when its folder is deleted, or when no host
-//! has asked for a file for some time.
+//! The program starts a second process of itself in the background. This process continues after the first has answered, so it
+//! occupies no SSH session: some servers allow only one or two. It exits when the SSH connection that started it closes, when its
+//! folder is deleted, or when no host has asked for a file for some time.
 //!
-//! The process owns a folder. Its files, named by their digests, are what other hosts may get. Steps that write files of the bundle
-//! add them (`share` in `fmp-providers/src/hosts/apply/scripts/receive.sh`).
+//! The process owns a folder. Other hosts can fetch only the files in this folder, which are named by their digests. Steps that
+//! write files of the bundle add them (`share` in `fmp-providers/src/hosts/apply/scripts/receive.sh`).
 
 use std::{
     env,
@@ -41,13 +41,13 @@ use crate::{
 /// How often the process checks whether it is still needed.
 const CHECK: Duration = Duration::from_millis(200);
 
-/// How long the process waits for the port, which an earlier one may be about to leave.
+/// How long the process waits for the port. An earlier process may be about to release it.
 const BIND_LIMIT: Duration = Duration::from_secs(2);
 
 /// The time limit for one part of a file. A host that takes longer is gone.
 const PART_LIMIT: Duration = Duration::from_secs(30);
 
-/// How many connections may be open. FMP uses fewer; others can't get further than their handshake.
+/// The largest number of open connections. FMP uses fewer, and other clients fail at the TLS handshake.
 const CONNECTIONS: usize = 16;
 
 pub(crate) fn run(mut arguments: Arguments) -> Result<Exit, Problem> {
@@ -69,7 +69,8 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<Exit, Problem> {
     let shared = Shared::create(Path::new(&folder), &text).map_err(Problem::file(&folder))?;
     let (report, uses) = mpsc::channel();
     let (tls, path) = (Arc::new(tls), shared.0.clone());
-    // The first process ends after the answer, and then nothing leads to the connection any more.
+    // Find the SSH connection before answering. The parent process exits after the answer, and then sshd is no longer an ancestor
+    // of this process.
     let connection = ssh_connection();
     let exit = answer::print(&Listening { listening: address })?;
     thread::spawn(move || accept(&listener, &tls, &path, &report));
@@ -108,8 +109,8 @@ fn listen(address: SocketAddr) -> Result<TcpListener, Problem> {
     }
 }
 
-/// The folder with the files for other hosts. It is deleted with its process. Its name ends with the number of the process, so that FMP
-/// removes what a killed process has left.
+/// The folder with the files for other hosts. It is deleted when the process exits. Its name ends with the process id, so that
+/// FMP can remove the folder of a killed process.
 struct Shared(PathBuf);
 
 impl Shared {
@@ -131,7 +132,7 @@ impl Shared {
 
 impl Drop for Shared {
     fn drop(&mut self) {
-        // A later run removes what is left.
+        // If this fails, a later run removes the folder.
         _ = fs::remove_dir_all(&self.0);
     }
 }
@@ -140,7 +141,7 @@ impl Drop for Shared {
 fn remove_folders_of_others(folder: &Path) {
     let others = fs::read_dir(folder).into_iter().flatten().filter_map(Result::ok);
     let others = others.filter(|entry| entry.file_name().to_string_lossy().starts_with(SHARED));
-    // If one can't be removed, its process keeps the port, and the answer says so.
+    // If a folder can't be removed, its process keeps the port, and this command reports that the port is in use.
     others.for_each(|entry| _ = fs::remove_dir_all(entry.path()));
 }
 
@@ -155,7 +156,7 @@ fn wait_until_unneeded(shared: &Shared, connection: Option<u32>, uses: &Receiver
     }
 }
 
-/// Returns the number of the process that serves the SSH connection over which this program was started.
+/// Returns the id of the process that serves the SSH connection over which this program was started.
 fn ssh_connection() -> Option<u32> {
     let mut id = parent_id();
     while id > 1 {
@@ -167,13 +168,12 @@ fn ssh_connection() -> Option<u32> {
     None
 }
 
-/// Whether a process of sshd has this number. Newer releases call it `sshd-session`.
+/// Whether the process with this id is sshd. Newer releases call it `sshd-session`.
 fn is_ssh(id: u32) -> bool {
     stat(id).is_some_and(|(name, _)| name.starts_with("sshd"))
 }
 
-/// Returns the name of a process and the number of its parent
-/// ([format](https://man7.org/linux/man-pages/man5/proc_pid_stat.5.html)).
+/// Returns the name of a process and the id of its parent ([format](https://man7.org/linux/man-pages/man5/proc_pid_stat.5.html)).
 fn stat(id: u32) -> Option<(String, u32)> {
     let text = fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
     let (name, rest) = text.split_once('(')?.1.rsplit_once(") ")?;
@@ -188,7 +188,7 @@ fn accept(listener: &TcpListener, tls: &Arc<ServerConfig>, folder: &Path, used: 
         }
         let (tls, folder, used, open) = (tls.clone(), folder.to_owned(), used.clone(), open.clone());
         thread::spawn(move || {
-            // The other host notices a problem, and asks again or elsewhere.
+            // Errors are ignored: the client notices them, and tries again or asks another host.
             _ = give(stream, tls, &folder, &used);
             drop(open);
         });
@@ -204,7 +204,7 @@ fn give(stream: TcpStream, tls: Arc<ServerConfig>, folder: &Path, used: &Sender<
     let request = read_line(&mut stream)?;
     let mut stream = stream.into_inner();
     let request = request.split_once(' ').and_then(|(hex, offset)| {
-        // A digest has no slash, so no other file can be meant.
+        // A digest contains no slash, so the request can't name a file outside the folder.
         Some((File::open(folder.join(Digest::from_hex(hex).ok()?.hex())).ok()?, offset.parse().ok()?))
     });
     if let Some((mut file, offset)) = request {

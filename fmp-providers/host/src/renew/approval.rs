@@ -1,11 +1,11 @@
 //! Approves requests for certificates, on main nodes.
 //!
-//! The controller manager signs what is approved, so a request must ask for exactly what its node has already. Kubernetes itself
-//! approves requests for clients only, and never checks the addresses of a server
+//! The controller manager signs every approved request, so a request must ask for exactly the identity that its node already has.
+//! Kubernetes itself approves requests for clients only, and never checks the addresses of a server
 //! (<https://kubernetes.io/docs/reference/access-authn-authz/kubelet-tls-bootstrapping/#certificate-rotation>).
 //!
-//! A kubelet writes the address of its Node itself. So the address must be the one in the `cluster.toml` that was applied last. If
-//! that file is not known, it must at least be no address of another server.
+//! A kubelet writes the address of its Node itself. So the address must be the one in the `cluster.toml` that was applied last.
+//! If that file is not known, the address must at least not belong to another server.
 
 use std::{collections::BTreeSet, net::IpAddr};
 
@@ -26,7 +26,7 @@ use crate::{
 /// The path of all requests in the API.
 pub(super) const REQUESTS: &str = "/apis/certificates.k8s.io/v1/certificatesigningrequests";
 
-/// The beginning of the names of requests that this program sends. Other requests are left to others.
+/// The prefix of the names of requests that this program sends. The program ignores all other requests.
 pub(super) const NAME: &str = "fmp-renewal-";
 
 /// The signers of the controller manager
@@ -47,7 +47,7 @@ const WORKER: &str = "node-role.kubernetes.io/worker";
 /// The record of the `cluster.toml` that was applied last.
 const APPLIED: &str = "/api/v1/namespaces/kube-system/configmaps/fmp-applied";
 
-/// What a main node knows about the servers of the cluster.
+/// The facts about the cluster's servers that a main node uses to check requests.
 struct Cluster {
     nodes: Value,
     services: Value,
@@ -92,7 +92,7 @@ pub(super) fn approve_all(api: &Api, servers: BTreeSet<String>) -> Result<BTreeS
             json!([{"type": "Approved", "status": "True", "reason": "RenewedByFmp", "message": message}]);
         match api.replace(&format!("{REQUESTS}/{}/approval", segment(name)), &object) {
             Ok(_) => _ = approved.insert(name.to_owned()),
-            // Another main node was faster.
+            // Another main node has approved the request first.
             Err(problem) if problem.error == ProblemKind::Changed => {}
             Err(problem) => return Err(problem),
         }
@@ -164,7 +164,7 @@ impl Cluster {
     }
 }
 
-/// Returns a name in the one form that equal names have. Clients accept `::ffff:10.0.0.11` as `10.0.0.11`.
+/// Returns a name in canonical form, so that equal names compare equal. Clients accept `::ffff:10.0.0.11` as `10.0.0.11`.
 fn comparable(name: &str) -> String {
     let address = name.strip_prefix("IP:").and_then(|address| address.parse::<IpAddr>().ok());
     address.map_or_else(|| name.to_ascii_lowercase(), |address| format!("IP:{}", address.to_canonical()))
@@ -214,7 +214,7 @@ mod tests {
         Cluster { nodes: json!({"items": nodes}), services: json!({"items": services}), servers, file: None }
     }
 
-    /// What `user` gets if it asks for this certificate.
+    /// The decision about a request by `user` for this certificate.
     fn answer(user: &str, signer: &str, common_name: &str, group: Option<&str>, names: &[&str]) -> Result<(), String> {
         answer_in(&cluster(), user, signer, common_name, group, names)
     }

@@ -30,10 +30,10 @@ const TEMPORARY: &str = ".fmp-tmp-renewal-";
 /// The file that a run of FMP writes every few seconds on each main node.
 const RUN: &str = "/run/fmp/lease";
 
-/// After how many seconds a run that no longer writes this file has ended.
+/// The time in seconds after which a run counts as ended if it no longer writes this file.
 const RUN_EXPIRES_S: u64 = 60;
 
-/// The file whose lock every change of FMP on a host takes.
+/// The lock file that FMP holds during every change on a host.
 const LOCK: &str = "/run/fmp/lock";
 
 /// The files below a folder, which is `/` on hosts.
@@ -84,15 +84,16 @@ impl Files {
                 }
                 due(node, seen.not_after.saturating_sub(now), lifetime_s)
             }
-            // Nobody accepts the certificate. If it is not valid yet, the clock was ahead when it was issued, or is behind now.
+            // The certificate is not valid now. If it is not valid yet, the clock was ahead when it was issued, or is behind now.
             _ => Due::Now,
         }
     }
 
-    /// Whether the authority that has signed a certificate ends before it, or with it. The controller manager issues no certificate
-    /// that is valid for longer than its authority
-    /// ([source](https://github.com/kubernetes/kubernetes/blob/v1.29.15/pkg/controller/certificates/authority/policies.go)). So in
-    /// the authority's last months a new certificate would be no better, and each hour the kubelet would restart for another one.
+    /// Whether the authority that signed a certificate expires no later than the certificate. The controller manager issues no
+    /// certificate that is valid for longer than its authority
+    /// ([source](https://github.com/kubernetes/kubernetes/blob/v1.29.15/pkg/controller/certificates/authority/policies.go)). So
+    /// in the authority's last months a new certificate would be no better, and each hour the kubelet would restart for another
+    /// one.
     fn lasts_as_long_as_authority(&self, seen: &Certificate, signer: Authority) -> bool {
         let text = fs::read_to_string(self.at(signer.certificate())).unwrap_or_default();
         fmp_pki::inspect(&text)
@@ -126,7 +127,7 @@ impl Files {
             written.push((&renewal.key_path, self.write_beside(&renewal.key_path, issued.key.expose())?));
             written.push((&renewal.path, self.write_beside(&renewal.path, issued.certificate.as_bytes())?));
         }
-        // Nothing comes between these renames, so that a key is without its certificate for as short a time as possible.
+        // The renames follow each other directly, so that key and certificate mismatch for as short a time as possible.
         let mut places = Vec::new();
         for (path, file) in written {
             let place = self.at(path);
@@ -164,7 +165,7 @@ impl Files {
         lock().map_err(Problem::file(LOCK))
     }
 
-    /// The running units that have read other certificates than the present ones, and don't read them again.
+    /// The running units that have read older certificates and don't reload them.
     ///
     /// Each unit records at its start which files it reads. If it has no record, it does not run.
     pub(super) fn outdated_units(&self, renewals: &[Renewal]) -> Result<BTreeSet<Arc<str>>, Problem> {
@@ -214,7 +215,7 @@ pub(super) fn restart(units: &BTreeSet<Arc<str>>) -> Result<(), Problem> {
     run(Command::new("systemctl").arg("try-restart").args(units.iter().map(|unit| &**unit))).map(drop)
 }
 
-/// Whether the kernel knows that the clock is right. Some machines begin with a wrong time when they start.
+/// Whether the kernel reports the clock as synchronised. Some machines boot with a wrong time.
 pub(super) fn is_clock_right() -> Result<bool, Problem> {
     let answer = run(Command::new("timedatectl").args(["show", "--property", "NTPSynchronized", "--value"]))?;
     Ok(answer.trim() == "yes")

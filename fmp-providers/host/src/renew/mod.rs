@@ -37,7 +37,7 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(30);
 /// How long a request for a certificate may wait for approval, in seconds. Main nodes look for requests every hour.
 const APPROVAL_LIMIT_S: u64 = 2 * 60 * 60;
 
-/// What the program notes before it changes anything. If it is killed, the note stays.
+/// The problem that the program records before it changes anything. If the program is killed, this record stays.
 const INTERRUPTED: &str = "the renewal was interrupted";
 
 /// The answer of the command.
@@ -80,7 +80,7 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<Exit, Problem> {
 impl Node {
     fn renew(&self) -> Result<Renewed, Problem> {
         let signs = self.renewals.signs(|key| self.files.exists(key));
-        // A cluster whose API does not answer still needs its certificates, so a problem here is reported last.
+        // Certificates must be renewed even if the API does not answer. So an error of the approval is reported last.
         let approved = if signs { self.approve() } else { Ok(BTreeSet::new()) };
         let due = self.due();
         // After a failure, units may still use the old certificates, and other main nodes may still wait for this one.
@@ -107,7 +107,7 @@ impl Node {
     }
 
     /// Signs the certificates with the authorities on this host. Only one main node does this at a time, and only while the
-    /// cluster works. A certificate that is about to expire can't wait for that, unless only the clock says so.
+    /// cluster works. A certificate that is about to expire is renewed without these conditions, if the clock is synchronised.
     fn sign(&self, due: &[(&Renewal, Due)]) -> Result<(), Problem> {
         let is_urgent = due.iter().any(|(_, due)| *due == Due::Now);
         let turn = self.files.check_runs().and_then(|()| Turn::take(|| self.api(), &self.renewals.node));
@@ -123,7 +123,8 @@ impl Node {
         let authorities: BTreeMap<_, _> = signers.into_iter().map(load).collect::<Result<_, Problem>>()?;
         let mut issued = Vec::new();
         for (renewal, _) in due {
-            // The validity begins earlier than now, which counts only for a short one.
+            // The validity begins an hour before now. This hour matters only for a short lifetime from the command line, so it is
+            // added only there.
             let early_s = if self.lifetime_s.is_some() { BACKDATED_S } else { 0 };
             let seconds = self.lifetime_s(renewal) + early_s;
             let certificate =
@@ -170,7 +171,7 @@ fn now() -> i64 {
     i64::try_from(since.as_secs()).unwrap_or(i64::MAX)
 }
 
-/// Calls `look` until it returns a value, or until `end`. Then it returns the last problem.
+/// Calls `look` until it returns a value. Returns the last problem if the time `end` is reached first.
 fn wait<T>(end: Instant, mut look: impl FnMut() -> Result<T, Problem>) -> Result<T, Problem> {
     let mut pause = Duration::from_millis(500);
     loop {

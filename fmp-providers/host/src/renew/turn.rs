@@ -1,6 +1,6 @@
 //! The turn of a main node: only one main renews its certificates at a time, and only while the cluster works.
 //!
-//! The turn is a Lease object. A main that does not work after the renewal keeps it, so that the others keep their old
+//! The turn is a Lease object. A main that does not work after the renewal keeps the Lease, so that the others keep their old
 //! certificates for a day.
 
 use std::time::{Duration, Instant};
@@ -22,7 +22,7 @@ const LEASES: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases
 
 const LEASE: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/fmp-renewal";
 
-/// After how many seconds the next main may take the turn of one that did not end it.
+/// The time in seconds after which another main may take over a turn that was not ended.
 const LASTS_S: i64 = 24 * 60 * 60;
 
 /// How long a main may need until it works with its new certificates.
@@ -94,8 +94,8 @@ fn check_mains(api: &Api) -> Result<(), Problem> {
     }
 }
 
-/// What keeps the mains from renewing certificates, if `node` is one of them. A kubelet reports the time of its clock every five
-/// minutes.
+/// Returns a problem of `node` that prevents the renewal on all mains. Only problems of mains count. A kubelet reports the time
+/// of its clock every five minutes.
 fn problem(node: &Value, now: i64) -> Option<String> {
     let mut conditions = node["status"]["conditions"].as_array().into_iter().flatten();
     let ready = conditions.find(|condition| condition["type"] == "Ready");

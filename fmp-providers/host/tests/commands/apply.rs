@@ -90,7 +90,7 @@ fn the_content_of_a_secret_is_in_no_message() {
     let secret = json!({"apiVersion": "v1", "kind": "Secret", "data": {"password": "correct horse"},
         "metadata": {"name": "login", "namespace": "default"}});
     let output = api.apply("", &secret);
-    // The API answers with its status for errors of its own, and its message may quote a part of the value.
+    // The API answers with the status of an internal error, and its message may quote a part of the value.
     assert_eq!((output.status, &output.answer["error"]), (3, &"unavailable".into()), "{output:?}");
     assert_eq!(output.explanation, "the API does not accept the content of this Secret\n");
 }

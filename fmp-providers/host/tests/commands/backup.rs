@@ -314,7 +314,7 @@ fn backups_are_also_stored_in_a_bucket_where_the_oldest_are_deleted() {
     assert_eq!(note.stored, Some(StorageNote { newest: Some(note.began), problem: None }));
 }
 
-/// The storage says when it got a backup. So it is known that the clock of one main was ahead, whatever this main's clock says.
+/// The storage reports when it received each backup. This shows that one main's clock was ahead, regardless of this main's clock.
 #[test]
 fn backups_with_times_in_the_future_push_no_others_out_of_the_bucket() {
     let (mut main, server) = (Main::new(), Server::start());
@@ -403,7 +403,7 @@ fn nothing_stays_of_uploads_that_were_killed() {
     let large =
         "#!/bin/sh\nwhile [ \"$1\" != --output ]; do shift; done\ncat >\"$2\"\nhead -c 20000000 /dev/zero >>\"$2\"\n";
     write_program(Path::new(&main.settings.age), large);
-    // One of a main that is gone, and one that another main has just begun.
+    // Two unfinished uploads: an old one of a lost main, and one that another main has just begun.
     let begun = [("old", 1_600_000_000), ("new", server::now())];
     for (id, begun) in begun {
         let name = format!("prod/prod-6f1d-{id}.tar.age");
@@ -427,7 +427,7 @@ fn nothing_stays_of_uploads_that_were_killed() {
 fn a_storage_that_fails_costs_no_backup_and_is_noted() {
     let (mut main, server) = (Main::new(), Server::start());
     store_in(&mut main, &server, SECRET);
-    // The names of backups differ by the second, so an earlier one is noted.
+    // Two backups in the same second would have the same name, so the test writes the note of an earlier backup itself.
     let (newest, problem) = (Some(1_700_000_000), Some("an earlier one".to_owned()));
     let earlier = BackupNote { began: 0, made: None, problem: None, stored: Some(StorageNote { newest, problem }) };
     fs::write(&main.settings.note, serde_json::to_string(&earlier).unwrap()).unwrap();

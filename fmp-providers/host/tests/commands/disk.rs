@@ -1,4 +1,4 @@
-//! Disks before they are formatted, with facts as `fmp-providers/src/hosts/disk.sh` tells them.
+//! Disks before they are formatted, with facts as `fmp-providers/src/hosts/disk.sh` prints them.
 
 use crate::run;
 

@@ -39,7 +39,7 @@ fn free_address() -> SocketAddr {
     TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap()
 }
 
-/// A content that is longer than one part.
+/// Content that is longer than one part of a transfer.
 fn content() -> Vec<u8> {
     (0..200_000_u32).flat_map(|number| number.wrapping_mul(2_654_435_761).to_le_bytes()).collect()
 }
@@ -104,7 +104,7 @@ fn a_host_ends_with_its_folder_and_makes_room_for_the_next_run() {
     let output = fetch(&identity, &[host.address], &folder.path().join("copy"));
     assert_eq!((output.status, &output.answer["error"]), (3, &"unavailable".into()), "{output:?}");
     fs::remove_dir_all(host.shared()).unwrap();
-    // The port is free as soon as the program has noticed it.
+    // The port is free as soon as the program notices that its folder is gone.
     let begin = std::time::Instant::now();
     while TcpListener::bind(host.address).is_err() {
         assert!(begin.elapsed().as_secs() < 20, "the program goes on without its folder");

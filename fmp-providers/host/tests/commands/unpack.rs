@@ -7,7 +7,7 @@ use fmp_core::Digest;
 
 use crate::run;
 
-/// A content that is longer than one read, and repeats itself only after a while.
+/// Content that is longer than one read, and repeats itself only after a while.
 fn content() -> Vec<u8> {
     (0..400_000_u32).flat_map(|number| (number.wrapping_mul(2_654_435_761) >> 20).to_le_bytes()).collect()
 }
