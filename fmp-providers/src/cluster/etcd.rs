@@ -116,7 +116,7 @@ fn seen(member: &Member, statuses: &BTreeMap<u64, Status>, health: &BTreeMap<Str
     let head = statuses.values().map(|status| status.raft_index).max();
     let status = statuses.get(&member.id);
     let healthy = if member.learner {
-        // Learners refuse the read by which `endpoint health` judges, but they tell their status.
+        // Learners refuse the read that `endpoint health` uses, but they report their status.
         (!statuses.is_empty() && !member.client_urls.is_empty())
             .then(|| status.is_some_and(|status| status.leader != 0))
     } else {

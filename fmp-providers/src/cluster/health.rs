@@ -1,4 +1,4 @@
-//! Reads what only `fmp doctor` needs from the API: leases, disruption budgets, the cluster's DNS, load balancers.
+//! Reads the facts that only `fmp doctor` needs from the API: leases, disruption budgets, the cluster's DNS, load balancers.
 //!
 //! kubectl prints only the needed fields of each object. The age of a lease is computed with the main's clock. This clock is
 //! synchronised with the clocks of the programs that renew leases.

@@ -56,7 +56,7 @@ pub(crate) struct Seen {
 /// A main and its host.
 type Main<'a> = (&'a NodeName, &'a Managed);
 
-/// What one main says about etcd, the API, and the apiservers of other mains.
+/// The answers of one main about etcd, the API, and the apiservers of other mains.
 struct Answer {
     etcd: Fact<Etcd>,
     api: Fact<Api>,

@@ -94,7 +94,7 @@ async fn etcdctl_is_not_started_where_nothing_listens_on_the_port_of_etcd() {
     }
 }
 
-/// Such a program would connect to the addresses in these tests, and they may exist in this computer's network.
+/// A real client would connect to the addresses in these tests, which may exist in this computer's network.
 #[tokio::test]
 async fn a_test_starts_no_program_of_this_computer_that_connects_to_a_cluster() {
     let lab = Lab::new();

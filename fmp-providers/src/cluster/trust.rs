@@ -94,7 +94,7 @@ fn parse(published: &str, pods: &str) -> Option<PodTrust> {
             return None;
         };
         let Some(changed) = changed.get(namespace) else { continue };
-        // A new pod gets the present file. In a pod that existed before, a restarted container may still find the old one.
+        // A new pod gets the present file at once. In an older pod, a restarted container may still read the old file.
         let is_new = seconds(created)? >= *changed;
         let needed = if is_new { *changed } else { changed + UPDATED_WITHIN_S };
         let reads_it = phase == "Running" && sources.split_whitespace().any(|source| source == NAME);

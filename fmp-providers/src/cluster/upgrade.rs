@@ -20,7 +20,7 @@ const REQUESTS: &str = r#"ask requests sh -c 'cat /var/log/kubernetes/audit*.log
 const USERS_OF_KUBERNETES: [&str; 4] =
     ["system:apiserver", "system:kube-controller-manager", "system:kube-scheduler", "system:node:"];
 
-/// What would stop or break an upgrade.
+/// The things that would stop or break an upgrade.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct UpgradeRisks {
@@ -33,8 +33,7 @@ pub struct UpgradeRisks {
 
 /// Asks the first main that answers for the pods, and every main for the requests to its apiserver.
 ///
-/// # Errors
-/// No main can tell the pods.
+/// # Errors No main can list the pods.
 pub(crate) async fn risks(mains: &[Main<'_>], to: KubeVersion) -> Result<UpgradeRisks, String> {
     let mut risks = UpgradeRisks::default();
     let mut pods = Err("there is no main to ask".to_owned());
@@ -43,7 +42,7 @@ pub(crate) async fn risks(mains: &[Main<'_>], to: KubeVersion) -> Result<Upgrade
         match ask(main, format!("{PROBE}{question}{REQUESTS}")).await {
             Ok(answers) => {
                 pods = pods.or_else(|_| kept_pods(&answers));
-                // A main without an audit log knows no requests.
+                // A main without an audit log reports no requests.
                 add_removed_apis(&mut risks.removed_apis, answers.get("requests").unwrap_or_default(), to);
             }
             Err(why) => pods = pods.or(Err(why)),

@@ -52,7 +52,7 @@ enum Answer {
     Seen(Box<Observed>),
 }
 
-/// What has ended the loop's wait.
+/// The event that has ended the loop's wait.
 enum WakeReason {
     Task(Result<(Id, Answer), JoinError>),
     Time,

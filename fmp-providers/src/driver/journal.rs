@@ -30,7 +30,7 @@ impl Journal {
         if let Some((path, header)) = path {
             match OpenOptions::new().create(true).append(true).mode(MODE).open(path) {
                 Ok(file) => {
-                    // Earlier releases created journals that everybody may read. A special file keeps its mode.
+                    // Earlier releases created journals that all users can read. A special file keeps its mode.
                     if file.metadata().is_ok_and(|seen| seen.is_file()) {
                         _ = file.set_permissions(Permissions::from_mode(MODE));
                     }

@@ -35,7 +35,8 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 /// The lease store of each main.
 pub type Stores = BTreeMap<NodeName, Arc<dyn LeaseStore>>;
 
-/// A function that returns the time in milliseconds. The time must go on while the process is stopped or the computer sleeps.
+/// A function that returns the time in milliseconds. The clock must keep running while the process is stopped or the computer
+/// sleeps.
 type Clock = fn() -> u64;
 
 /// Returns the milliseconds since this computer was booted, including sleep. Setting the computer's time does not change the
@@ -90,8 +91,8 @@ impl Hold {
         (self.shared.clock)()
     }
 
-    /// Waits until the lease is taken, if a step on `subject` needs the lease, and returns the epoch for the step's command, as
-    /// [`LeaseClient::permits`] does. Every step calls this function just before it sends its command.
+    /// Returns the epoch for the command of a step on `subject`, as [`LeaseClient::permits`] does. If the step needs the lease,
+    /// waits until the lease is taken. Every step calls this function just before it sends its command.
     ///
     /// # Errors
     /// The lease may have expired and must be renewed first, or another run has the lease. No command was sent to a host.

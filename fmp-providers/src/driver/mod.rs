@@ -66,7 +66,7 @@ pub trait Judge: Send + Sync {
 /// The options of a run.
 #[derive(Debug)]
 pub struct Options {
-    /// How many steps run at the same time, and how often a failed step is tried again.
+    /// How many steps run at the same time, and how many times a failed step is tried again.
     pub limits: Limits,
     /// The path of the journal's file, and the header line that identifies this run in the journal. `None` for a run without a
     /// journal.

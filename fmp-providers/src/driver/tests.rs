@@ -305,7 +305,7 @@ thread_local! {
     static TEST_START: Instant = Instant::now();
 }
 
-/// Returns the time in milliseconds. The time also goes on while the simulated computer sleeps.
+/// Returns the time in milliseconds. The clock keeps running while the simulated computer sleeps.
 fn clock_ms() -> u64 {
     let passed = TEST_START.with(Instant::elapsed);
     u64::try_from(passed.as_millis()).unwrap() + STANDBY_MS.get()

@@ -43,15 +43,15 @@ pub(crate) fn key(file_name: &str) -> Option<String> {
     Some(key)
 }
 
-/// Reads an entry of the ledger from the lines of its file. A power failure or a full disk may have cut the file. Then the change had not
-/// begun, and perhaps only the resource's key is known.
+/// Reads an entry of the ledger from the lines of its file. A power failure or a full disk may have truncated the file. Then the
+/// change had not begun, and perhaps only the resource's key is known.
 pub(crate) fn read(lines: &[&str], cluster_id: &str) -> LedgerEntry {
     let value_in = |lines: &[&str], word: &str| {
         let found = lines.iter().filter_map(|line| line.split_once(' ')).find(|(key, _)| *key == word);
         found.map(|(_, value)| value.to_owned())
     };
     let value = |word: &str| value_in(lines, word);
-    // The first part of an id looks like the id of another cluster. Only the last line can be cut.
+    // A truncated id would look like the id of another cluster. Only the last line can be truncated, so it is ignored here.
     let whole = lines.split_last().map_or(lines, |(_, before)| before);
     let cluster = value_in(whole, "cluster").filter(|id| id != NO_CLUSTER);
     LedgerEntry {

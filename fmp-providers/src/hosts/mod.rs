@@ -1,6 +1,6 @@
 //! The provider for hosts. One script observes a host, and each step changes a host with one command.
 //!
-//! This module has the scripts for hosts and reads their answers. The plan decides about the order and the safety of steps. Read
+//! This module has the scripts for hosts and reads their answers. The plan decides the order and the safety of steps. Read
 //! [`HostProvider`] first. `observe/` observes hosts, `apply/` has one file for each kind of action, and `watch` waits until a
 //! host is in a wanted state.
 
@@ -55,7 +55,7 @@ use crate::{
 /// The shell functions that examine a disk.
 const DISK: &str = include_str!("disk.sh");
 
-/// The shell functions that find what belongs to others on a host.
+/// The shell functions that find foreign software on a host.
 const FOREIGN: &str = include_str!("foreign.sh");
 
 /// The shell functions that remove folders and what is mounted inside them.
@@ -252,8 +252,7 @@ impl HostProvider {
 impl HostProvider {
     /// Asks the mains what would stop or break an upgrade of Kubernetes to the version `to`.
     ///
-    /// # Errors
-    /// Returns why no main can tell it.
+    /// # Errors Returns why no main can answer.
     pub async fn upgrade_risks(&self, to: KubeVersion) -> Result<UpgradeRisks, String> {
         let mains: Vec<_> = self.hosts.iter().filter(|(_, host)| host.main).collect();
         upgrade::risks(&mains, to).await

@@ -75,7 +75,7 @@ pub(crate) struct Folder {
     arguments: Arc<Mutex<Vec<String>>>,
     /// The environment variables of the host, in the form `NAME=VALUE`.
     environment: Arc<Mutex<Vec<String>>>,
-    /// The script that mounts file systems before each command. Then each command has its own list of mounts.
+    /// The script that mounts file systems before each command. Then each command has its own mount namespace.
     mounts: Arc<Mutex<Option<String>>>,
 }
 

@@ -81,7 +81,7 @@ impl HostProvider {
                 let listens = !is_awaited || has(&ready, connection);
                 let has_failed = match connection.port {
                     Port::Tcp(_) => result == "failed",
-                    // The sender does not learn whether its data arrives.
+                    // A UDP sender does not learn whether its data arrives, so the receiver's report counts.
                     Port::Udp(_) => !has(&received, connection),
                 };
                 if listens && has_failed {

@@ -109,7 +109,7 @@ pub(super) async fn change<T: Send + 'static>(
     });
     keeper.waiting().push(change);
     let turn = tokio::task::spawn_blocking(move || keeper.change_all(&path, setup));
-    // Another caller often makes this change together with its own. So the answer may come long before this caller's turn.
+    // Another caller often makes this change together with its own. So the answer may arrive long before this caller's task runs.
     if let Ok(answer) = told.await {
         return answer;
     }

@@ -111,9 +111,9 @@ impl Dialer for CommandDialer {
             .args(["-c", &format!("exec {}", self.0)])
             .stdin(stdio(theirs.try_clone()?))
             .stdout(stdio(theirs))
-            // Ctrl-C ends FMP in an orderly way, for which it still needs its connections.
+            // A separate process group keeps Ctrl-C from the program. FMP still needs its connections to shut down cleanly.
             .process_group(0)
-            // In its own group the program would be stopped when it reads the terminal. So `ssh` has to use `SSH_ASKPASS` here.
+            // A background process group is stopped when it reads from the terminal. So `ssh` has to use `SSH_ASKPASS` here.
             .env("SSH_ASKPASS_REQUIRE", "force")
             .spawn()?;
         // The program ends when its streams are closed.

@@ -108,8 +108,8 @@ impl Frame {
         end_of_mark(&collected.stderr[answered..], &password_prompt(&self.marker)).is_some()
     }
 
-    /// Returns what `sudo` has written after the first `answered` bytes and the marker of the shell, if it is no prompt for a
-    /// password. The text is a question if it does not end with a line break.
+    /// Returns the error output of `sudo` after the marker of the shell and after the first `answered` bytes. This is for output
+    /// other than the password prompt. The text is a question if it does not end with a line break.
     pub(super) fn unanswered<'c>(&self, collected: &'c Collected, answered: usize) -> std::borrow::Cow<'c, str> {
         let begin = end_of_mark(&collected.stderr, &self.shell_mark()).unwrap_or(collected.stderr.len());
         String::from_utf8_lossy(&collected.stderr[begin.max(answered)..])
@@ -228,7 +228,7 @@ mod tests {
         let question = "Welcome!\nm-shell\nm-password";
         // The second prompt is that of sudo-rs.
         assert!(asks(question, 0) && asks("m-shell\n[sudo: m-password] Password: ", 0));
-        // `sudo` writes the parts of a warning one after another, also if it needs no password.
+        // `sudo` writes the parts of a warning one after another, even if it needs no password.
         assert!(!asks("m-shell\nsudo: unable to resolve host work-1", 0) && !asks("banner without end", 0));
         assert!(!asks(question, question.len()), "it was answered");
         assert!(asks(&format!("{question}Sorry, try again.\nm-password"), question.len()));

@@ -56,7 +56,7 @@ fn answer(question: &str) -> Result<Secret, NoAnswer> {
 fn ask_on_terminal(terminal: &mut File, question: &str) -> io::Result<Result<Secret, NoAnswer>> {
     let before = tcgetattr(&*terminal)?;
     let mut silent = before.clone();
-    // Without signals of the terminal, Ctrl-C can't end FMP before the terminal shows typed text again.
+    // `ISIG` is off, so that Ctrl-C can't end FMP before echo is switched on again.
     silent.local_modes -= LocalModes::ECHO | LocalModes::ICANON | LocalModes::ISIG;
     silent.special_codes[SpecialCodeIndex::VMIN] = 1;
     silent.special_codes[SpecialCodeIndex::VTIME] = 0;

@@ -259,7 +259,7 @@ fn preflight(programs: Vec<&'static str>) -> Result<(), EnvironmentError> {
 enum LockMode {
     /// All processes that ask for a shared lock.
     Shared,
-    /// Only one process.
+    /// An exclusive lock, which only one process can hold.
     Alone,
 }
 

@@ -24,7 +24,7 @@ const UNMOUNT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The characters that the kernel escapes in its list of mounts (`man 5 proc`).
 const ESCAPES: [(&[u8], u8); 4] = [(br"\011", b'\t'), (br"\012", b'\n'), (br"\040", b' '), (br"\134", b'\\')];
 
-/// Returns all mount points at or below `folder`, the innermost first. These are real paths, also if a link leads to `folder`.
+/// Returns all mount points at or below `folder`, the innermost first. These are real paths, even if a link leads to `folder`.
 fn below(folder: &Path) -> Result<Vec<PathBuf>, EnvironmentError> {
     let folder = match folder.canonicalize() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
@@ -104,7 +104,8 @@ mod tests {
         assert!(all.windows(2).all(deeper), "{all:?}");
     }
 
-    /// The name of the variable with the folder for the test below, which runs itself again with a list of mounts of its own.
+    /// The environment variable that passes the folder to the test below. The test runs itself again in a separate mount
+    /// namespace.
     const FOLDER: &str = "FMP_TEST_FOLDER_WITH_MOUNTS";
 
     /// `/var/lib/fmp-local` may be a link to a larger disk.

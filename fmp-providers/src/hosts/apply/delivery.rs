@@ -33,7 +33,7 @@ use crate::{
 
 const RECEIVE: &str = include_str!("scripts/receive.sh");
 
-/// How often a file is taken from other hosts before the operator's computer sends it in any case.
+/// How many times a file is fetched from other hosts before the operator's computer sends it instead.
 const RELAYED_ATTEMPTS: usize = 3;
 
 /// A file of the bundle that a step needs on its host.
@@ -45,7 +45,7 @@ pub(super) struct Blob<'a> {
     pub(super) bytes: u64,
 }
 
-/// What a provider knows about the files that it brings to hosts.
+/// The state of a provider's transfers of files to hosts.
 #[derive(Debug, Default)]
 pub(in crate::hosts) struct Deliveries {
     relay: Relay,
@@ -75,26 +75,26 @@ struct Unpacker {
 /// Whether a host has the program that unpacks files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 enum UnpackerState {
-    /// It is not known whether the host has it.
+    /// It is not known whether the host has the program.
     #[default]
     Unknown,
-    /// The host got it before the plan's own step for this program.
+    /// The host got the program before the plan's own step for it.
     Early,
-    /// The host has it.
+    /// The host has the program.
     Present,
 }
 
 /// The form in which a file is sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Form {
-    /// A program of the host's operating system unpacks it.
+    /// A program of the host's operating system unpacks the file.
     Packed(Packing),
-    /// `fmp-host` unpacks it from zstd.
+    /// `fmp-host` unpacks the file from zstd.
     Zstd,
 }
 
 impl Form {
-    /// The words for the shell function `receive`.
+    /// The arguments for the shell function `receive`.
     const fn way(self) -> &'static str {
         match self {
             Self::Packed(Packing::Plain) => "cat",
@@ -127,7 +127,7 @@ impl Report {
 }
 
 impl Deliveries {
-    /// Lets hosts unpack files with the program `fmp-host` of `lock`, if it can do this.
+    /// Makes hosts unpack files with the program `fmp-host` of `lock`, if it can do this.
     pub(in crate::hosts) fn with_programs_of(lock: &Lock) -> Self {
         let entry = lock.entry(host_program::NAME);
         let entry = entry.and_then(|entry| Some((entry, entry.version.parse::<u32>().ok()?)));
@@ -176,7 +176,7 @@ impl Deliveries {
             match upload::write_first(work, program).await {
                 Ok(Applied::Done) => *state = UnpackerState::Early,
                 Ok(Applied::AlreadyDone) => *state = UnpackerState::Present,
-                // The step that needs the program fails in the same way, or the plan replaces another file at this path.
+                // The step that needs the program will fail in the same way, or the plan replaces another file at this path.
                 Ok(Applied::Stale(_)) | Err(_) => return None,
             }
             self.relay.serve(work.hosts, path, node).await;
@@ -199,7 +199,7 @@ impl Deliveries {
         upload::write_first(work, program).await
     }
 
-    /// Returns the words with which `fmp-host` checks a file by its BLAKE3 digest. Without them it computes SHA-256.
+    /// Returns the arguments with which `fmp-host` checks a file by its BLAKE3 digest. Without them it computes SHA-256.
     async fn check_words(&self, store: &Store, digest: Digest) -> String {
         if self.unpacker.as_ref().is_none_or(|unpacker| !unpacker.knows_blake3) {
             return String::new();
@@ -278,7 +278,7 @@ pub(super) async fn send(
         && is_torn(&answer)
         && let Ok((node, _)) = work.host()
     {
-        // The next attempt does without `fmp-host`, and without this copy and its digest, because any of them may be damaged.
+        // The next attempt uses neither `fmp-host` nor the compressed copy and its digest, because any of them may be damaged.
         locked(&work.deliveries.not_unpacked).insert((node.clone(), blob.digest));
         work.store.forget_derived(blob.digest);
     }

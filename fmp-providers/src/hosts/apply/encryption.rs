@@ -1,4 +1,4 @@
-//! Lets the API encrypt all Secrets with another key.
+//! Makes the API encrypt all Secrets with another key.
 
 use fmp_core::{Secret, resource::KeyNumber};
 use fmp_exec::{Applied, Failure};

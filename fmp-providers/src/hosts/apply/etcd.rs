@@ -1,5 +1,5 @@
-//! Starts etcd members for the first time, goes on with the data of a single one, adds, promotes and removes members, and saves
-//! the state of etcd.
+//! Steps for etcd: the first start of a member, a new etcd from the data of a single member, adding, promoting and removing
+//! members, and saving the state of etcd.
 
 use std::collections::BTreeMap;
 
@@ -55,7 +55,7 @@ pub(super) async fn save(
     };
     let words = [form, before.snapshot(), unit::BACKUP, BACKUP_NOTE];
     match work.run(work.named(main)?, SAVE, &words, Input::Empty).await {
-        // A new member may be the way out of what keeps this main from saving anything.
+        // Adding a member may be the fix for this main's problem, so a failed snapshot does not block the change.
         Err(failure) if before == RiskyChange::Members && failure.retry == Retry::Never && is_of_the_main(&failure) => {
             Ok(Applied::Done)
         }

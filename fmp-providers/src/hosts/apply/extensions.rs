@@ -1,4 +1,4 @@
-//! Lets extensions of the API forget the authorities that were replaced.
+//! Removes replaced authorities from those that extensions of the API trust.
 
 use fmp_core::Secret;
 use fmp_exec::{Applied, Failure};
@@ -7,8 +7,8 @@ use super::{Work, objects::run_on_any_main};
 
 const SCRIPT: &str = concat!(include_str!("../../kubectl.sh"), include_str!("scripts/extensions.sh"));
 
-/// Lets the API servers publish their authorities anew: `kubernetes` that sign certificates of clients, and `front_proxy` that sign
-/// those of API servers. All API servers must already trust only these.
+/// Makes the API servers publish their authorities again. `kubernetes` is the expected number of authorities for certificates of
+/// clients, and `front_proxy` the number for certificates of API servers. All API servers must already trust only these.
 pub(super) async fn forget_authorities(
     work: Work<'_>,
     kubernetes: usize,

@@ -36,8 +36,8 @@ struct Node<'a> {
     metadata: Metadata<'a>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     spec: BTreeMap<&'a str, Value>,
-    /// The API reads this part only when it creates the Node; later it is the kubelet's. kube-proxy starts only when it finds an
-    /// address here, and looks for it less and less often.
+    /// The API reads this part only when it creates the Node. Afterwards the kubelet owns it. kube-proxy starts only when it
+    /// finds an address here, and waits longer after each failed attempt.
     #[serde(skip_serializing_if = "Option::is_none")]
     status: Option<Value>,
 }
@@ -128,7 +128,7 @@ pub(super) async fn run_on_any_main(
     manifest: &Secret,
 ) -> Result<Applied, Failure> {
     let mut mains = work.mains();
-    // The step's own host stays the last one: it may be off.
+    // The step's own host stays last in the list, because it may be off.
     let others = mains.partition_point(|(node, _)| work.step.subject.node() != Some(*node));
     let spread = usize::from(Digest::of(work.step.id.as_str()).as_bytes()[0]);
     mains[..others].rotate_left(spread % others.max(1));

@@ -44,7 +44,7 @@ impl Counters {
     }
 }
 
-/// A file on its way to a host. Unless it arrives completely, it does not count in the end.
+/// A file on its way to a host. If it does not arrive completely, its bytes are subtracted again.
 #[derive(Debug)]
 pub(super) struct Arrival {
     counters: Arc<Counters>,
@@ -60,7 +60,7 @@ impl Arrival {
     /// Sets how many bytes of the file have arrived.
     fn set(&self, arrived: u64) {
         let before = self.counted.swap(arrived, Relaxed);
-        // The sum of all differences is exact, also while it wraps around.
+        // The difference wraps around if the count decreases. The sum is still exact.
         self.counters.arrived.fetch_add(arrived.wrapping_sub(before), Relaxed);
     }
 
@@ -70,7 +70,7 @@ impl Arrival {
     }
 }
 
-/// A packed file that counts as arrived as far as it was read.
+/// A reader for a packed file. The bytes that were read count as arrived.
 pub(super) struct Counted {
     packed: File,
     packed_bytes: u64,

@@ -33,26 +33,28 @@ use crate::{
 /// Starts `fmp-host serve`: `PROGRAM ADDRESS`.
 const SERVE: &str = r#"cd "${FMP_ROOT:-/}" && exec ".$1" serve --address "$2" --folder ./var/lib/fmp"#;
 
-/// Ends `fmp-host serve`, which ends without its folder.
+/// Stops `fmp-host serve` by deleting its folder.
 const END: &str = r#"rm -rf "${FMP_ROOT:-}"/var/lib/fmp/.fmp-tmp-shared-*"#;
 
 /// How many hosts may get files from one host at the same time. With more, each would wait longer until it can pass the file on.
 const PER_SOURCE: usize = 3;
 
-/// How many files the operator's computer sends at the same time. These fill a network connection, and hosts wait for the first file as
-/// short as possible.
+/// How many files the operator's computer sends at the same time. This many fill a network connection. With more, hosts would
+/// wait longer for the first file.
 const FROM_OPERATOR: usize = 4;
 
 /// How many hosts a host may try for one file.
 const SOURCES: usize = 3;
 
-/// From how many hosts a transfer may fail before no host tries again, if none has succeeded: a firewall protects all of them.
+/// If transfers from this many hosts have failed and none has succeeded, hosts stop fetching from each other. A firewall probably
+/// blocks all of them.
 const FAILURES: usize = 3;
 
-/// How many hosts that have a file from an earlier run are remembered. They soon get company.
+/// For each file, how many hosts are remembered that have it from an earlier run. A few are enough, because each transfer adds
+/// another source.
 const REMEMBERED: usize = 2;
 
-/// The time limit for a file that another host is getting. Several gigabytes over a slow line take this long.
+/// The time limit for a file that another host is getting. Several gigabytes over a slow connection take this long.
 const PATIENCE: Duration = Duration::from_mins(15);
 
 /// The time limit for starting or ending `fmp-host serve`.
@@ -61,11 +63,11 @@ const COMMAND_LIMIT: Duration = Duration::from_secs(20);
 /// How long the certificate of a provider is valid. Longer than any run.
 const CERTIFICATE_S: i64 = 7 * 24 * 60 * 60;
 
-/// What a provider knows about the hosts that give files to others.
+/// The state of the hosts that serve files to other hosts.
 #[derive(Debug)]
 pub(super) struct Relay {
     state: Mutex<State>,
-    /// Tells waiting hosts that a file or a place may be free now.
+    /// Notifies waiting hosts that a file or a transfer slot may be available now.
     changed: Notify,
     /// Locked while a host with files from an earlier run begins to serve, so that others wait for it.
     starting: tokio::sync::Mutex<()>,
@@ -89,14 +91,14 @@ struct State {
     not_kept: BTreeSet<Digest>,
     /// The number of hosts that are getting a file from a host.
     busy: BTreeMap<NodeName, usize>,
-    /// Hosts that did not get a file from another host: the first from the second.
+    /// Failed transfers, as pairs of the receiving host and the source.
     failed: BTreeSet<(NodeName, NodeName)>,
     /// Hosts from which another host got a file.
     proven: BTreeSet<NodeName>,
     has_succeeded: bool,
 }
 
-/// From where a host gets a file. Its place there is free again when this value is dropped.
+/// The source from which a host gets a file. The transfer slot at this source is released when this value is dropped.
 #[derive(Debug)]
 pub(super) struct Origin<'a> {
     relay: &'a Relay,
@@ -125,7 +127,7 @@ impl Default for Relay {
 }
 
 impl State {
-    /// Returns hosts from which `node` can get the file, those with the least to do first.
+    /// Returns the hosts from which `node` can get the file, the least busy first.
     fn sources(&self, node: &NodeName, digest: Digest) -> Vec<NodeName> {
         let holders = self.holders.get(&digest).into_iter().flatten();
         let mut sources: Vec<_> = holders.filter(|holder| self.may_give(holder, node)).cloned().collect();
@@ -134,7 +136,8 @@ impl State {
         sources
     }
 
-    /// Whether `node` may try to get files from `source`. If two hosts have failed and none has succeeded, no other one tries.
+    /// Whether `node` may try to get files from `source`. A source is given up after two hosts have failed with it and none has
+    /// succeeded.
     fn may_give(&self, source: &NodeName, node: &NodeName) -> bool {
         source != node
             && !self.failed.contains(&(node.clone(), source.clone()))
@@ -146,7 +149,7 @@ impl State {
         self.has_succeeded || self.failed.len() < FAILURES
     }
 
-    /// Takes a place for `node` at the best source of a file. Returns `None` if all places are taken.
+    /// Takes a transfer slot for `node` at the best source of a file. Returns `None` if all slots are taken.
     fn take_place<'a>(&mut self, node: &NodeName, digest: Digest) -> Option<Source<'a>> {
         let sources = if self.is_on() { self.sources(node, digest) } else { Vec::new() };
         match sources.first() {
@@ -201,7 +204,8 @@ impl Relay {
         }
     }
 
-    /// Chooses from where the host `node` gets a file, and waits until it can have it from there. `program` is the path of `fmp-host`.
+    /// Chooses the source from which the host `node` gets a file, and waits until the source has a free slot. `program` is the
+    /// path of `fmp-host`.
     pub(super) async fn origin<'a>(
         &'a self,
         hosts: &BTreeMap<NodeName, Managed>,
@@ -212,7 +216,7 @@ impl Relay {
         let choose = async {
             loop {
                 let mut changed = std::pin::pin!(self.changed.notified());
-                // From now on no change is missed.
+                // Register before checking the state, so that no notification is missed.
                 changed.as_mut().enable();
                 {
                     let _one_at_a_time = self.starting.lock().await;
@@ -238,7 +242,7 @@ impl Relay {
         origin
     }
 
-    /// Lets a host give its files to others. If this fails, the others get them from elsewhere.
+    /// Starts serving the host's files to other hosts. If this fails, they get the files from another source.
     pub(super) async fn serve(&self, hosts: &BTreeMap<NodeName, Managed>, program: &str, node: &NodeName) {
         // A second start would end the transfers from this host.
         if self.state().serving.contains(node) {
@@ -298,7 +302,7 @@ impl Relay {
 }
 
 impl Origin<'_> {
-    /// Returns the words for the shell function `receive` and its input, if the file comes from another host.
+    /// Returns the arguments for the shell function `receive` and its input, if the file comes from another host.
     pub(super) fn command(&self, hosts: &BTreeMap<NodeName, Managed>) -> Option<(String, Secret)> {
         let Source::Hosts(sources) = &self.source else { return None };
         let sources = sources.iter().filter_map(|source| hosts.get(source)).map(address);
@@ -306,7 +310,7 @@ impl Origin<'_> {
         Some((format!("fetch --from{words}"), self.relay.identity()?.clone()))
     }
 
-    /// Notes what the host has reported about the file.
+    /// Records the host's report about the transfer.
     pub(super) fn note(&self, hosts: &BTreeMap<NodeName, Managed>, report: &Report) {
         let mut state = self.relay.state();
         if report.is_shared && state.serving.contains(self.node) {
@@ -319,7 +323,7 @@ impl Origin<'_> {
             Ok(fetched) => {
                 hosts.get(source).is_some_and(|host| fetched.failed.contains(&SocketAddr::V4(address(host))))
             }
-            // All other problems are those of the host that wants the file.
+            // All other problems are caused by the receiving host, not by the source.
             Err(problem) => problem.error == ProblemKind::Unavailable,
         };
         if result.is_ok() {

@@ -35,7 +35,8 @@ const SCRIPT: &str = include_str!("scripts/restore.sh");
 const FORGET: &str =
     r#"lock; begin; folder=$1; shift; for unit; do rm -f ".$folder/$unit" || exit 1; done; answer done"#;
 
-/// Notes the number of the restored etcd, as plans do after a loss: `NAME PATH TEXT`, with the name in the ledger.
+/// Records the number of the restored etcd, as plans do after a loss. The arguments are `NAME PATH TEXT`, where `NAME` is the
+/// entry in the ledger.
 const NOTE: &str = r#"lock; begin; note "$1" file absent "file $2"; keep_notes; mkdir -p ".${2%/*}" && replace ".$2" "$3" && sync ".${2%/*}" ||
     exit 1; answer done"#;
 
@@ -43,7 +44,7 @@ const NOTE: &str = r#"lock; begin; note "$1" file absent "file $2"; keep_notes; 
 /// members for which the data was made.
 const ORIGIN: &str = "/var/lib/fmp/etcd-restored";
 
-/// The units on every node that know objects of the API.
+/// The units on every node that cache objects of the API.
 const API_CLIENTS: [&str; 3] = [FLANNELD, PROXY, KUBELET];
 
 /// The restore that has made the etcd data of a main.
@@ -135,8 +136,8 @@ impl HostProvider {
         restore_etcd(work, node, restore, &path).await
     }
 
-    /// Notes on a main that the restored etcd has this number. So the backups of the etcd before are told from later ones, and a consent
-    /// to its loss is no longer valid. The next plan brings the note to all other hosts.
+    /// Records on a main that the restored etcd has this number. So backups of the previous etcd can be distinguished from later
+    /// ones, and a consent to its loss is no longer valid. The next plan brings the note to all other hosts.
     ///
     /// # Errors
     /// The error says whether the host may have been changed.
@@ -149,8 +150,8 @@ impl HostProvider {
         work.run(work.host()?, NOTE, &words, Input::Empty).await
     }
 
-    /// Makes the next plan restart the programs of `node` that know objects of the API. They may know objects that were created
-    /// after the backup.
+    /// Makes the next plan restart the programs of `node` that cache objects of the API. Their caches may have objects that were
+    /// created after the backup.
     ///
     /// # Errors
     /// The error says whether the host may have been changed.
@@ -162,7 +163,7 @@ impl HostProvider {
     }
 }
 
-/// The files with shared values, as a host gets them that joins a cluster.
+/// The files with shared values, in the form in which a new host of the cluster gets them.
 fn placements(restore: &Restore<'_>) -> Result<Vec<Placement<'static>>, Failure> {
     let mut placements = Vec::new();
     for Trust { what, private } in restore.trust {

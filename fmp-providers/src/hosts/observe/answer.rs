@@ -52,7 +52,7 @@ pub(super) fn read(
     let pod_cidr = texts.lines("/etc/fmp/node.env").iter().find_map(|line| line.strip_prefix("POD_CIDR="));
     let epoch = texts.line("/var/lib/fmp/epoch").and_then(|text| text.split(' ').next());
     let facts = facts(&sections, &texts, &units, ask, asked_ms)?;
-    // If only one of the two clocks is right, it is the later one for a backup that was made just now.
+    // The later of the two clocks is used, so that a backup that was just made never lies in the future.
     let now_ms = asked_ms.end() + facts.clock_offset_ms.max(0);
     Ok(Host {
         facts,
@@ -80,8 +80,8 @@ pub(super) fn read(
     })
 }
 
-/// Returns the state of each unit. A step that was interrupted between two renames leaves no data where etcd's unit requires it.
-/// systemd finds that out only at the next start, which would fail, so the unit is reported as held back already now.
+/// Returns the state of each unit. If a step was interrupted between two renames, etcd's data is not where its unit requires it.
+/// systemd would notice this only at the next start. So the unit's condition is reported as failed now.
 fn units_seen(
     ask: &HostQuestions,
     units: &Units<'_>,

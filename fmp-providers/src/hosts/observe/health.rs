@@ -24,7 +24,8 @@ use super::{
 /// The id of the DNS question. The id may be constant, because each question uses a new socket.
 const QUERY_ID: [u8; 2] = [0x46, 0x4d];
 
-/// The largest difference between two clocks that is no reason to distrust the time of a backup, in seconds.
+/// How far in the future the time of a backup may be before it is ignored, in seconds. This allows for differences between
+/// clocks.
 const CLOCKS_DIFFER_S: i64 = 3_600;
 
 /// Adds the shell variables with the questions about a host's health to a script.

@@ -30,7 +30,7 @@ pub(super) struct Redaction<'a> {
 }
 
 impl<'a> Redaction<'a> {
-    /// A host that uses `nonce` as the key sends the digest that this value expects in place of these credentials.
+    /// Returns a value that recognises `credentials` in the answer of a host whose digests use the key `nonce`.
     pub(super) const fn new(nonce: &'a str, credentials: &'a HostCredentials) -> Self {
         Self { nonce, credentials }
     }

@@ -195,7 +195,7 @@ async fn systemctl_is_asked_only_what_no_file_answers() {
     assert!(calls.contains(" ufw.service") && !calls.contains("firewalld"), "{calls}");
 }
 
-/// Debian, and Red Hat with a tag behind the version, name the library like this. During an update there may be two.
+/// The library has these names on Debian and on Red Hat, which adds a tag after the version. During an update there may be two.
 #[tokio::test]
 async fn the_version_of_systemd_is_in_the_name_of_its_library() {
     for (names, version, asks) in [

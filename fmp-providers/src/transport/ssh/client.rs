@@ -1,4 +1,4 @@
-//! What the connections of one run share: the person's answers, the keys that hosts have accepted, and jump hosts.
+//! The state that all connections of one run share: the user's answers, the keys that hosts have accepted, and jump hosts.
 
 use std::{
     collections::BTreeMap,
@@ -26,10 +26,10 @@ use crate::transport::{
     question::{NoAnswer, ask},
 };
 
-/// How often a person can type a password before FMP gives up, as with `ssh`.
+/// How many times the user can type a password before FMP gives up, as with `ssh`.
 pub(super) const ATTEMPTS: usize = 3;
 
-/// The largest number of jump hosts on the way to a host. More of them are a loop in the configuration.
+/// The largest number of jump hosts on the way to a host. A longer chain means a loop in the configuration.
 const MAX_JUMPS: usize = 8;
 
 /// What a password is needed for.
@@ -48,9 +48,10 @@ pub(super) enum PasswordFor {
 #[derive(Debug, Clone, Default)]
 pub struct SshClient {
     shared: Arc<Shared>,
-    /// The number of jump hosts that this client's connections already serve.
+    /// The length of the chain of jump hosts that this client is already connecting for. It is 0 for a client that connects to
+    /// nodes.
     jumps: usize,
-    /// Whether this client shares no connections to jump hosts with the client from which it was made.
+    /// Whether this client has separate connections to jump hosts, instead of sharing those of the client from which it was made.
     has_own_jump_hosts: bool,
 }
 
@@ -68,7 +69,7 @@ struct Shared {
 #[derive(Debug, Default)]
 struct Answers {
     keys: BTreeMap<PathBuf, Result<Arc<PrivateKey>, NoAnswer>>,
-    /// The last password of a user, and the passwords of `USER@HOST`.
+    /// Known passwords. The key `USER@HOST` has the password for one host, and the key `USER` has the last password of this user.
     passwords: BTreeMap<String, Secret>,
     /// The passwords that `USER@HOST` has refused. FMP does not send them there again, because the host might lock the user.
     refused: BTreeMap<(PasswordFor, String), Vec<Secret>>,
@@ -136,7 +137,8 @@ impl SshClient {
         jumps.entry((self.has_own_jump_hosts, hosts.to_owned())).or_insert(jump).clone()
     }
 
-    /// Whether `user`, as whom `ssh` logs in, is named in OpenSSH's configuration. Otherwise it is the user of this computer.
+    /// Whether `user`, the login name that `ssh` would use, comes from OpenSSH's configuration. Otherwise it is the local user's
+    /// name.
     pub(super) async fn is_configured_user(&self, user: &str) -> bool {
         let options = ["-F".to_owned(), "none".to_owned()];
         let local = self
@@ -173,7 +175,7 @@ impl SshClient {
         for _ in 0..ATTEMPTS {
             let passphrase = self.ask(format!("Enter passphrase for key '{}': ", path.display())).await?;
             let text = text.clone();
-            // Decrypting takes a good part of a second, on purpose.
+            // Decrypting is slow by design: it takes a large part of a second.
             let key = tokio::task::spawn_blocking(move || {
                 let (text, passphrase) =
                     (str::from_utf8(text.expose()).ok()?, str::from_utf8(passphrase.expose()).ok()?);
@@ -201,7 +203,7 @@ impl SshClient {
         let all_refused = answers.refused.entry((purpose, there.clone())).or_default();
         all_refused.extend_from_slice(refused);
         let is_new = |password: &&Secret| all_refused.iter().all(|other| other.expose() != password.expose());
-        // A jump host may belong to others, so it gets only its own password.
+        // A jump host may have another owner, so it never gets the password of another host.
         let names = if self.jumps > 0 { vec![there.clone()] } else { vec![there.clone(), user.to_owned()] };
         let known = names.iter().filter_map(|name| answers.passwords.get(name)).find(is_new);
         if let Some(password) = known {

@@ -47,7 +47,7 @@ pub(super) struct KeyOffer {
     pub(super) source: KeySource,
 }
 
-/// What signs with a key.
+/// The source of the private key that signs.
 #[derive(Debug, Clone)]
 pub(super) enum KeySource {
     /// The SSH agent.
@@ -109,7 +109,8 @@ impl Signer for KeySigner<'_> {
             KeySource::Locked(..) => Err(SignError::Locked),
             KeySource::Agent => {
                 let agent = self.agent.as_mut().ok_or(SignError::Agent)?;
-                // An agent that has only the private key does not know the certificate. It signs for the key then.
+                // An agent that has only the private key refuses to sign for the certificate. Then it is asked to sign for the
+                // plain key.
                 if let Ok(signed) = agent.sign_request(seen, hash, data.clone()).await {
                     return Ok(signed);
                 }

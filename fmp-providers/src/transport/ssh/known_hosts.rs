@@ -28,7 +28,7 @@ pub(super) enum KeyName {
     OpenSsh(String),
     /// The host without its port, although the port is not 22. OpenSSH looks it up after the name with the port.
     WithoutPort(String),
-    /// The name in `cluster.toml`, if `~/.ssh/config` replaces it by another one. Only lines without patterns name it, because a
+    /// The name in `cluster.toml`, if `~/.ssh/config` replaces it by another one. Only lines without patterns match it, because a
     /// pattern may exclude the other name.
     Exact(String),
 }

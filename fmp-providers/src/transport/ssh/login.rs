@@ -93,7 +93,7 @@ pub(super) async fn login(
                 offers.left.front().into_iter().for_each(|offer| client.remember_accepted(&offer.public));
                 return Ok(handle);
             }
-            // The person's answer may take longer than the server waits for a login, so FMP asks without a connection.
+            // The user may take longer to answer than the server waits for a login. So FMP asks while no connection is open.
             Answer::Locked => unlock_first(&mut offers, client).await,
             Answer::Refused if offers.left.is_empty() => break,
             Answer::Refused => {}

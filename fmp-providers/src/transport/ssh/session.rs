@@ -35,8 +35,8 @@ const MAX_PINGS: usize = 3;
 /// How many bytes of an input are read at once. This is enough for several packets.
 const CHUNK_BYTES: usize = 256 << 10;
 
-/// How long `sudo` may be silent after a text without a line break. `sudo` writes a warning in parts, but within an instant, so a
-/// text that ends there is a question. PAM modules ask such questions, for example for a one-time code.
+/// How long `sudo` may be silent after a text without a line break. After this time the text counts as a question, because `sudo`
+/// writes all parts of a warning within a moment. PAM modules ask such questions, for example for a one-time code.
 const QUESTION_LIMIT: Duration = Duration::from_secs(10);
 
 /// How long `sudo` may be silent otherwise. PAM modules wait up to a minute until a person confirms the login on a phone.

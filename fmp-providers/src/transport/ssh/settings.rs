@@ -33,13 +33,13 @@ pub(super) struct LoginSettings {
     pub(super) identities_only: bool,
     /// The socket of the SSH agent.
     pub(super) agent: Option<PathBuf>,
-    /// The user as whom `ssh` would log in, if it is another one.
+    /// The user name with which `ssh` would log in, if it differs from the endpoint's.
     pub(super) user_of_ssh: Option<String>,
     /// Why `ssh` refuses its configuration, if it does.
     pub(super) problem: Option<String>,
 }
 
-/// Whose settings count for a login: those of the endpoint, or those of OpenSSH's configuration.
+/// For each setting of a login: whether the endpoint or OpenSSH's configuration takes precedence.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Precedence {
     /// Whether the endpoint's port counts, not that of OpenSSH's configuration.
@@ -54,9 +54,9 @@ pub(super) struct Precedence {
 pub(super) enum UserSource {
     /// The endpoint.
     Given,
-    /// OpenSSH's configuration if it names one, otherwise the endpoint.
+    /// The user in OpenSSH's configuration if it names one, otherwise the endpoint's user.
     Configured,
-    /// The user as whom `ssh` would log in. Without a configured user, this is the user of this computer who runs `ssh`.
+    /// The user name with which `ssh` would log in. If none is configured, this is the local user's name.
     OpenSsh,
 }
 

@@ -55,7 +55,7 @@ async fn a_host_gets_the_program_first_and_unpacks_other_files_with_it() {
     fs::File::open(lab.path("a", "input")).unwrap().read_to_end(&mut sent).unwrap();
     assert_eq!(sent, fs::read(lab.provider.store.zstd(Digest::of(lab.read("content"))).unwrap()).unwrap());
     assert_eq!(lab.apply(action).await.unwrap(), Applied::AlreadyDone);
-    // The step for the program itself is a change of this run, and of no later one.
+    // This run has already installed the program. Its own step still reports the change, but only once.
     assert_eq!(lab.apply(own_step.clone()).await.unwrap(), Applied::Done);
     assert_eq!(lab.apply(own_step).await.unwrap(), Applied::AlreadyDone);
     assert!(lab.read(&format!("/var/lib/fmp/ledger/artifact%2F{NAME}")).contains("\nprevious absent\n"));

@@ -1,4 +1,4 @@
-//! What the API gets when a Node is created.
+//! Tests the request that the API gets when a Node is created.
 
 use std::{fs, sync::Arc, time::Duration};
 

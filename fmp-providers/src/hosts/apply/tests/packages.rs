@@ -149,7 +149,7 @@ async fn units_of_packages_from_an_interrupted_run_are_disabled() {
     assert_eq!(lab.apply(install_from_repository(Manager::Dpkg, &["haproxy"])).await.unwrap(), Applied::AlreadyDone);
 }
 
-/// An earlier run had begun to install haproxy. Then a person installed it and configured it for own use.
+/// An earlier run had begun to install haproxy. Then the user installed and configured it for another purpose.
 #[tokio::test]
 async fn the_haproxy_of_a_person_goes_on_after_a_failed_installation() {
     let own = "5eb63bbbe01eeed093cb22bb8f5acdc3";

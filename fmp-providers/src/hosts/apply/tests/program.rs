@@ -78,7 +78,7 @@ async fn a_conflict_names_the_fields_as_with_kubectl() {
 #[tokio::test]
 async fn kubectl_applies_the_object_if_the_program_can_not() {
     let mut too_old = lab(2, "there is no command `apply`");
-    // kubectl repeats such a request.
+    // kubectl retries a request that gets this status.
     let mut refused_for_now = lab(3, "the API answers 429");
     let mut missing = lab(0, "");
     missing.provider.program = Some("/opt/fmp/bin/none/fmp-host".to_owned());

@@ -96,7 +96,7 @@ async fn a_host_that_can_not_be_reached_is_no_failure() {
     assert_eq!(lab.apply_to("a", action.clone()).await.unwrap(), Applied::Done);
     assert_eq!(lab.apply_to("b", action).await.unwrap(), Applied::Done);
     assert_eq!(ways(&lab, "b"), ["fetch --from 192.0.2.1:7445", "unpack"]);
-    // The next file does not try it again.
+    // For the next file, the host does not try the other host again.
     let stored = lab.provider.store.put(&b"x"[..]).unwrap();
     lab.write_file("content", "x");
     let action = upload_action(stored.digest, stored.size, Before::Absent);
@@ -126,7 +126,7 @@ async fn a_new_host_gets_programs_from_a_host_of_the_running_cluster() {
 /// The archive of an image is deleted after its import, unless it is kept for other hosts.
 #[tokio::test]
 async fn a_host_passes_an_image_on_only_if_its_disk_has_room() {
-    // Of a million blocks of 4096 bytes.
+    // `free` is the number of free blocks, out of a million blocks of 4096 bytes.
     for (free, way) in
         [(500_000, "fetch --from 192.0.2.1:7445"), (50_000, "fetch --from 192.0.2.1:7445"), (50, "unpack")]
     {

@@ -101,7 +101,7 @@ async fn data_that_an_etcd_or_another_restore_has_made_stays() {
     assert_eq!(restored.lab.read(path), "etcd has written this");
 }
 
-/// A restore was interrupted after this main. Before it went on, the other main was replaced.
+/// A restore was interrupted after this main. The other main was replaced before the restore was repeated.
 #[tokio::test]
 async fn a_restore_that_goes_on_with_other_mains_begins_again() {
     let mut restored = Restored::new();
@@ -116,7 +116,7 @@ async fn a_restore_that_goes_on_with_other_mains_begins_again() {
     assert_eq!(fs::read_dir(restored.lab.path("a", "/var/lib/etcd")).unwrap().count(), 1, "earlier data is left");
 }
 
-/// Commit e1b755a did not note for which mains it restored the data.
+/// The release at commit e1b755a did not record for which mains it restored the data.
 #[tokio::test]
 async fn an_interrupted_restore_of_the_earlier_release_goes_on() {
     let restored = Restored::new();

@@ -101,7 +101,7 @@ async fn a_snapshot_with_a_time_in_the_future_is_taken_again() {
     assert_eq!(lab.read(FILE), "taken\n");
 }
 
-/// A member without a majority gives a snapshot of its old data.
+/// A member without a quorum returns a snapshot of its outdated data.
 #[tokio::test]
 async fn a_member_that_is_cut_off_saves_nothing() {
     let cut_off = "case \"$*\" in *'get health'*) exit 1 ;; esac; ".to_owned() + &etcdctl(20_480);

@@ -1,4 +1,4 @@
-//! Tests that etcd goes on with the data of one member.
+//! Tests that etcd continues with the data of one member.
 
 use super::*;
 use crate::hosts::testing::recorded_call;
@@ -109,7 +109,7 @@ async fn a_member_that_was_never_ready_may_have_no_objects() {
     }
 }
 
-/// Lets the shell of the next step be killed just before it starts its program with this number.
+/// Kills the shell of the next step just before it starts the program with this number in its sequence of programs.
 fn interrupt_before(lab: &Lab, program: u32) {
     let guard = "for run in \"$FMP_ROOT\"/run/fmp/running/*; do
             [ -e \"$run\" ] && read -r left <\"$FMP_ROOT/left\" || break
@@ -125,8 +125,8 @@ fn interrupt_before(lab: &Lab, program: u32) {
     lab.add_program("etcdutl", &format!("{guard}\n{}", etcdutl(11)));
 }
 
-/// After each interruption, etcd can start with the old or with the restored data, or the step finds both and goes on. A member that
-/// was never ready still has its permit. With it, etcd could start on an empty folder.
+/// After each interruption, etcd can start with the old or with the restored data, or the step finds both and continues. A member
+/// that was never ready still has its permit. With it, etcd could start on an empty folder.
 #[tokio::test]
 async fn the_step_can_be_interrupted_before_each_of_its_programs() {
     let (restored, mut interruptions) = ("restored objects", 0);

@@ -1,4 +1,5 @@
-//! A removal with real mounts and links. Each command has a list of mounts of its own, so this computer's mounts stay as they are.
+//! Tests a removal with real mounts and links. Each command runs in its own mount namespace, so this computer's mounts don't
+//! change.
 
 use std::os::unix::fs::symlink;
 
@@ -7,7 +8,7 @@ use super::{others::digests, *};
 /// The data folders of a node.
 const FOLDERS: [&str; 3] = ["/var/lib/containerd", "/var/lib/kubelet", "/var/lib/etcd"];
 
-/// A main with data in its folders. `/outside` belongs to others.
+/// A main with data in its folders. `/outside` is foreign.
 fn main_with_data() -> Lab {
     let lab = Lab::new();
     lab.write_file("/var/lib/fmp/cluster-id", "ours\n");
@@ -32,7 +33,7 @@ fn write_data(lab: &Lab) {
     std::fs::create_dir_all(lab.path("a", "/var/lib/containerd/io.containerd.x/fs")).unwrap();
 }
 
-/// Mounts what belongs to others inside the data folders, as the kubelet does with volumes.
+/// Mounts foreign folders inside the data folders, as the kubelet does with volumes.
 const VOLUMES: &str = r"mount --bind outside 'var/lib/kubelet/pods/a 2\c/volume' && mount --bind outside run/containerd/rootfs
 mount --bind outside var/lib/containerd/io.containerd.x/fs && mount -t tmpfs none var/lib/containerd/io.containerd.x/fs";
 
@@ -63,7 +64,7 @@ async fn what_is_mounted_in_data_folders_is_kept_also_behind_links() {
             assert!(lab.path("a", folder).symlink_metadata().is_err(), "{folder} is left, {link:?}");
         }
         assert!(!lab.path("a", "/var/lib/etcd/member").exists(), "{link:?}");
-        // What a link names belongs to the person who made it, but no key stays there.
+        // The target of a link belongs to the user who made the link, so its data stays. But keys are deleted there.
         let is_kept = link.is_some_and(|link| FOLDERS[..2].contains(&link));
         let data = ["/disk/place/io.containerd.x/data", "/disk/place/pods/1/data"];
         assert_eq!(data.iter().any(|data| lab.path("a", data).exists()), is_kept, "{link:?}");
@@ -71,7 +72,8 @@ async fn what_is_mounted_in_data_folders_is_kept_also_behind_links() {
     }
 }
 
-/// A person has mounted a disk for a program, and keeps other things on the disk that the link of another program leads to.
+/// The user has mounted a disk for one program. The folder of another program is a link to a disk that also holds the user's own
+/// files.
 #[tokio::test]
 async fn mounts_of_a_person_stay() {
     let lab = main_with_data();
@@ -105,7 +107,7 @@ async fn nothing_is_removed_while_a_mount_does_not_end() {
         let mut after = digests(&lab);
         after.retain(|path, _| !changed.contains(path));
         assert_eq!(after, before);
-        // Once the mount has ended, the same command goes on.
+        // After the file system was unmounted, the same command succeeds.
         lab.mount("rm -f programs/umount");
         assert_eq!(destroy(&lab).await, Applied::Done);
     }

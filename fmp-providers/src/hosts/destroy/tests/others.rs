@@ -43,7 +43,8 @@ pub(super) fn digests(lab: &Lab) -> BTreeMap<String, Digest> {
     found
 }
 
-/// Somebody has installed a cluster with kubeadm on a main that has left. Its units, keys and data have the places of FMP's own.
+/// The new owner of a main that has left has installed a cluster with kubeadm. Its units, keys and data have the same paths as
+/// FMP's.
 #[tokio::test]
 async fn the_cluster_of_another_installer_is_left_as_it_is() {
     for sign in [
@@ -126,7 +127,7 @@ async fn files_of_others_in_the_folder_of_fmp_stay() {
     assert_eq!(lab.file_names("/var/lib/fmp/backups"), ["README"]);
 }
 
-/// A full disk has cut the name of a file. Now it is the name of another one.
+/// A full disk has truncated a path in the ledger. The truncated path is that of another file.
 #[tokio::test]
 async fn a_cut_line_of_the_ledger_names_no_file_of_others() {
     let lab = retired_main();

@@ -247,7 +247,7 @@ async fn the_newest_backup_of_the_cluster_and_the_last_note_are_reported() {
     assert_eq!(observe_health(&lab, HealthQuestion::default()).await.backups, None, "it was not asked for");
 }
 
-/// A clock that was ahead made one of them, and the cluster has lost its first etcd.
+/// One backup was made while the clock was ahead. The cluster has also lost its first etcd.
 #[tokio::test]
 async fn a_backup_with_a_time_in_the_future_is_not_the_newest() {
     let lab = Lab::new();

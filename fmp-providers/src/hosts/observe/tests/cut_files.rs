@@ -1,4 +1,4 @@
-//! Observes hosts on which a full disk or a power failure has cut files that FMP writes there.
+//! Observes hosts on which a full disk or a power failure has truncated files that FMP writes there.
 
 use std::{fs, os::unix::net::UnixListener};
 
@@ -9,7 +9,7 @@ const DIGESTS: &str = "var/lib/fmp/digests";
 const IMAGES: &str = "var/lib/fmp/images";
 const ENTRY: &str = "var/lib/fmp/ledger/file%2Fetc%2Fours";
 
-/// Observes both hosts, and compares what they answer with what is there.
+/// Observes both hosts, and checks that their answers match the files on the hosts.
 async fn check_answers(lab: &Lab, case: &str) {
     let programs = PROGRAMS.iter().map(|path| (*path).into()).chain(["/programs/ctr".into()]).collect();
     let seen = observe_hosts(lab, HostQuestions { programs, ..HostQuestions::default() }).await;
@@ -28,8 +28,8 @@ async fn check_answers(lab: &Lab, case: &str) {
     }
 }
 
-/// Each observation takes a while, so each host gets every second cut. After half of the cuts another line was added, as the upload of a
-/// program does.
+/// Each observation takes a while, so each host tests every second truncation point. In half of the cases another line is
+/// appended afterwards, as the upload of a program does.
 #[tokio::test]
 async fn a_file_that_was_cut_at_any_byte_spoils_only_its_last_entry() {
     let lab = Lab::new();

@@ -35,7 +35,7 @@ const KIND: &str = r#"{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomReso
     "spec":{"group":"example.com","scope":"Namespaced","names":{"kind":"Order","plural":"orders"},"versions":[
     {"name":"v1","served":true,"storage":true,"schema":{"openAPIV3Schema":{"type":"object"}}}]}}"#;
 
-/// Returns an object that FMP has applied, as far as its label and its annotation say.
+/// Returns an object with the label and the annotation that mark it as applied by FMP.
 fn marked(kind: &str, version: &str, more: &str) -> String {
     format!(
         r#"{{"apiVersion":"{version}","kind":"{kind}","metadata":{{"name":"seen","namespace":"default",
