@@ -292,7 +292,7 @@ fn real_ssh_uses_sudo_and_reports_its_refusal() {
         lab.run_script("echo 'tom ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/tom").await;
         assert_eq!(tom.run("id", &["-u"], Input::Empty).await.unwrap().text().trim(), "0");
         conformance::programs(&tom).await;
-        // sudo shows the questions of PAM modules in their own words, and not its prompt.
+        // sudo prints the questions of PAM modules unchanged, instead of its own prompt.
         let script = r#"printf '#!/bin/sh\nprintf "Verification code: " >&2\nread code\n' >/usr/local/bin/sudo; chmod 755 /usr/local/bin/sudo"#;
         lab.run_script(script).await;
         let refused = tom.run("id", &["-u"], Input::Empty).await.err();

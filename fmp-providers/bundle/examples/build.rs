@@ -43,7 +43,8 @@ fn run(arguments: &[String]) -> Result<(), Box<dyn Error>> {
     let named = env::var("FMP_KUBERNETES").ok().map(|version| version.parse()).transpose()?;
     let kubernetes = named.or_else(|| locked.as_ref()?.kubernetes()).unwrap_or(KubeVersion::NEWEST);
     let mut locked = locked.filter(|locked| locked.kubernetes() == Some(kubernetes));
-    // The program for hosts has to follow its sources. With the invented digest of an outline, no earlier build of it is kept.
+    // `fmp-host` must be rebuilt when its sources change. The outline's entry has an invented digest, so no earlier build is
+    // kept.
     if let (Some(locked), Some(entry)) = (&mut locked, Manifest::shipped().outline().entry(host_program::NAME)) {
         locked.insert(entry.clone());
     }

@@ -157,9 +157,9 @@ pub fn build_with(
     Ok(lock)
 }
 
-/// Whether a program of FMP itself stays as an earlier lock has it. It does as long as the store has its file: a newer FMP works with
-/// an older program on hosts, so an upgrade of one operator's FMP changes neither the lock nor the cluster. Without the file, the
-/// program of this FMP takes its place.
+/// Whether a program of FMP itself keeps its entry in an earlier lock. It does as long as the store has its file. A newer FMP
+/// works with an older program on hosts, so upgrading FMP changes neither the lock nor the cluster. If the file is missing, this
+/// FMP's program replaces it.
 fn keeps(store: &Store, locked: &Lock, (release, source): &Job<'_>) -> bool {
     let entry = locked.entry(release.name.as_str()).filter(|_| matches!(source, Source::Own));
     entry.is_some_and(|entry| store.verify(&[entry.clone()].into_iter().collect()).is_empty())

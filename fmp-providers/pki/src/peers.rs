@@ -1,13 +1,13 @@
-//! Creates the certificate by which programs recognise each other that work together for a short time.
+//! Creates the certificate with which programs authenticate each other during a short cooperation.
 
 use fmp_core::Secret;
 use rcgen::{CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, KeyPair, KeyUsagePurpose};
 
 use super::{Issued, PkiError, authority::validity};
 
-/// Creates a key pair and a certificate that is signed by its own key. Programs that have both accept only each other: as servers
-/// and as clients they show this certificate, and they trust no other one. Its DNS name is `name`. It is valid from an hour ago, for `seconds`.
-/// `now` is in seconds since 1970.
+/// Creates a key pair and a self-signed certificate. Programs present this certificate as servers and as clients, and trust no
+/// other one. So they accept only each other. Its DNS name is `name`. It is valid from an hour ago, for `seconds`. `now` is in
+/// seconds since 1970.
 ///
 /// # Errors
 /// [`PkiError::Sign`] if the key or the certificate can't be created.

@@ -1,4 +1,4 @@
-//! Sends requests to a storage: signs them, goes where the storage redirects them, and repeats those that failed for the moment.
+//! Sends requests to a storage: signs them, follows redirects, and retries after temporary failures.
 
 use std::{thread, time::Duration};
 
@@ -15,31 +15,31 @@ use crate::{
 /// The longest time until the storage accepts a connection.
 const CONNECT_LIMIT: Duration = Duration::from_secs(30);
 
-/// The longest time in which the storage accepts nothing of a content. A request has no limit as a whole, so that it also succeeds over
-/// a slow line.
+/// The time limit for a write that makes no progress. A request has no limit as a whole, so that it also succeeds over a slow
+/// connection.
 const WRITE_LIMIT: Duration = Duration::from_mins(2);
 
-/// The longest time in which the storage answers nothing. It may need minutes to join the parts of a large file.
+/// The time limit for a read that makes no progress. The storage may need minutes to join the parts of a large file.
 const READ_LIMIT: Duration = Duration::from_mins(5);
 
 /// The first pause before a failed request is repeated. Each further one is twice as long, up to [`LONGEST_PAUSE`].
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
 const LONGEST_PAUSE: Duration = Duration::from_mins(1);
 
-/// How long all pauses for one request take together at most, unless it says otherwise.
+/// The default limit for the sum of all pauses between the attempts of one request.
 const PATIENCE: Duration = Duration::from_secs(8);
 
-/// How often the same request is redirected at most.
+/// The largest number of redirects for one request.
 const REDIRECTS: u32 = 3;
 
 /// The largest answer that is read, except for the content of files. A list of a thousand objects has less than 1 MB.
 const ANSWER_BYTES: u64 = 16 << 20;
 
-/// The content from which on the storage is asked first whether it wants it: 1 MB, as with Amazon's own clients. So a request that is
-/// redirected or refused does not cost its content.
+/// The body size at which the client first asks whether the storage accepts the request: 1 MB, as with Amazon's own clients. So a
+/// large body is not sent in vain if the request is redirected or refused.
 const ASKED_FIRST_BYTES: u64 = 1_000_000;
 
-/// The errors by which a storage asks for the same request later, besides those with a status that says so.
+/// The error codes that mean a temporary failure. Some HTTP statuses mean the same.
 const PASSING: [&str; 6] =
     ["InternalError", "OperationAborted", "RequestTimeout", "ServiceUnavailable", "SlowDown", "Throttling"];
 
@@ -52,9 +52,9 @@ pub(crate) struct Request<'a> {
     /// The query, encoded, with its parameters in alphabetical order.
     pub(crate) query: &'a str,
     pub(crate) content: Content<'a>,
-    /// The bytes that are wanted of an object: the first, and the first after them.
+    /// The range of the object's bytes to fetch: the start, and the exclusive end.
     pub(crate) range: Option<(u64, u64)>,
-    /// How long to wait at most, in all pauses together, until the storage carries it out.
+    /// The limit for the sum of all pauses between the attempts of this request.
     pub(crate) patience: Duration,
 }
 
@@ -64,7 +64,7 @@ impl<'a> Request<'a> {
     }
 }
 
-/// What the storage answers to a request that it has carried out.
+/// The storage's answer to a successful request.
 #[derive(Debug)]
 pub(crate) struct Answer {
     /// The header `ETag`.
@@ -108,7 +108,7 @@ impl Connection {
         String::from_utf8(self.send(request)?.body).map_err(|_| StorageError::Unreadable)
     }
 
-    /// Sends a request until the storage carries it out, refuses it for good, or has no patience left.
+    /// Sends a request until it succeeds, fails permanently, or has used up its time for retries.
     pub(crate) fn send(&self, request: &Request<'_>) -> Result<Answer, StorageError> {
         let digests = request.content.digests()?;
         let (mut pause, mut waited) = (FIRST_PAUSE, Duration::ZERO);
@@ -193,7 +193,7 @@ impl Connection {
 }
 
 impl Address {
-    /// Returns the address `location`. Requests over TLS are not redirected to others.
+    /// Parses the target `location` of a redirect. A redirect from HTTPS to HTTP is refused.
     fn redirected(&self, location: &str) -> Option<Self> {
         let (scheme, rest) = location.split_once("://")?;
         if scheme != "https" && self.scheme != scheme {

@@ -29,10 +29,10 @@ pub(crate) struct Part<'a> {
     pub(crate) bytes: u64,
 }
 
-/// The digests of a content.
+/// The digests of a request's content.
 #[derive(Debug, Clone)]
 pub(crate) struct Digests {
-    /// The signature covers this one.
+    /// The SHA-256 digest, which the request's signature covers.
     pub(crate) sha256: Digest,
     /// The value of the header `Content-MD5`. Without it, a bucket with Object Lock refuses files
     /// ([`PutObject`](https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObject.html)). Newer checksums would do too, but not every

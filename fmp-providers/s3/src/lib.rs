@@ -27,12 +27,12 @@ use self::{
 };
 
 /// The size of the parts in which files are sent and fetched. Storages accept no smaller parts than 5 MiB, and at most 10,000 of
-/// them ([limits](https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html)). A line with 300 kbit/s sends a part in four
-/// minutes.
+/// them ([limits](https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html)). A connection with 300 kbit/s sends a part
+/// in four minutes.
 pub const PART_BYTES: u64 = 8 << 20;
 
-/// How long a storage is waited for in the middle of a file, in all pauses for one part together. Giving up would lose the parts that
-/// were sent or fetched already.
+/// The limit for the sum of all pauses between the attempts for one part of a file. It is long, because giving up would lose the
+/// parts that were already transferred.
 const UPLOAD_PATIENCE: Duration = Duration::from_hours(1);
 
 /// The keys of a storage.
@@ -49,7 +49,7 @@ impl Keys {
     }
 }
 
-/// Why the storage did not do what it was asked for. No message contains a key.
+/// Why a request to the storage failed. No message contains a key.
 #[derive(Debug, thiserror::Error)]
 pub enum StorageError {
     /// The storage does not answer, or the connection to it is not trusted.

@@ -27,8 +27,8 @@ impl Storage {
     ///
     /// The file is opened once, so it may be deleted meanwhile.
     ///
-    /// # Errors
-    /// The file can't be read, or the storage refuses it. Nothing incomplete stays in the bucket, as far as the storage answers.
+    /// # Errors The file can't be read, or the storage refuses it. The incomplete upload is then aborted, if the storage still
+    /// answers.
     pub fn store(&self, name: &str, path: &Path) -> Result<(), StorageError> {
         let file = File::open(path)?;
         let (key, bytes) = (self.key(name), file.metadata()?.len());
@@ -58,14 +58,14 @@ impl Storage {
         Ok(format!("<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>"))
     }
 
-    /// Lets the storage join the parts.
+    /// Asks the storage to join the parts.
     fn complete(&self, name: &str, upload: &str, parts: &str, bytes: u64) -> Result<(), StorageError> {
         let (content, key) = (Content::Text(parts), self.key(name));
         let request = Request { content, patience: UPLOAD_PATIENCE, ..Request::new("POST", &key, upload) };
         match self.connection.text(&request) {
             Ok(done) if done.contains("<CompleteMultipartUpload") => Ok(()),
             Ok(_) => Err(StorageError::Unreadable),
-            // If the answer to an earlier attempt was lost, the upload has ended.
+            // An earlier attempt may have completed the upload although its answer was lost.
             Err(error) if error.is("NoSuchUpload") => match self.find(name) {
                 Ok(Some(stored)) if stored.bytes == bytes => Ok(()),
                 _ => Err(error),
@@ -74,7 +74,8 @@ impl Storage {
         }
     }
 
-    /// Lists the uploads of files whose names begin with `begin` that have not ended, up to a thousand. Some may still be going on.
+    /// Lists the uploads of files whose names begin with `begin` that have not ended, up to a thousand. Some may still be in
+    /// progress.
     ///
     /// # Errors
     /// The storage does not answer, or the keys do not permit it.
@@ -88,7 +89,7 @@ impl Storage {
         Ok(found.into_iter().filter_map(own).collect())
     }
 
-    /// Ends an upload, and deletes its parts. One that has ended counts as aborted.
+    /// Aborts an upload, and deletes its parts. An upload that has already ended counts as aborted.
     ///
     /// # Errors
     /// The storage does not answer, or the keys do not permit it.

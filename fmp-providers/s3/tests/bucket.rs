@@ -112,7 +112,7 @@ fn a_storage_that_has_too_much_to_do_is_asked_again_after_a_pause() {
 /// The pauses between seven attempts are longer than a single request may wait.
 #[test]
 fn a_download_goes_on_after_an_outage_of_the_storage() {
-    /// Begins the outage when it gets the first part.
+    /// A writer that starts the outage when it receives the first part.
     struct Received<'a>(&'a Server, Vec<u8>);
 
     impl std::io::Write for Received<'_> {

@@ -245,7 +245,7 @@ impl RawRelease {
             go.map(|raw| raw.source(&words)),
             c.map(|raw| raw.source(&words)),
             deb.map(|raw| raw.source(&words)),
-            // A file of a person stands before a program of FMP, because both are of the kind `file`.
+            // `file` comes before `fmp`. Both have the kind `file`, and the user's own file takes precedence.
             file.map(|files| Ok(Source::File(words.match_artifacts(files, "file")?))),
             fmp.then(|| words.check_single_artifact("fmp").map(|()| Source::Own)),
             compose.map(|raw| raw.source(&words, &kind)),

@@ -10,7 +10,7 @@ use fmp_core::bundle::{Lock, SourceKind};
 use super::{Kept, Manifest, ManifestError};
 use crate::download::DownloadError;
 
-/// The wishes of the person who starts a build.
+/// The user's options for a build.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Selection<'a> {
     /// The kinds of sources to prefer, the most preferred first. If the list is empty, release files are downloaded. If the

@@ -47,7 +47,7 @@ pub(super) fn make(context: BuildContext<'_>, debs: &Debs, scratch: &Path) -> Re
     Ok(pieces)
 }
 
-/// Runs apt with the state of an imaginary minimal machine.
+/// Runs apt with a separate state that describes a minimal machine.
 struct Apt<'a> {
     context: BuildContext<'a>,
     system: &'static System,

@@ -95,7 +95,7 @@ pub(super) fn make(
     tool::fetch(&mut list, DOWNLOAD_LIMIT, &PAUSES)?;
     let mut go = command();
     go.args(["build", &tags, "-trimpath", "-ldflags"]).arg(format!("{}{link}", module.ldflags));
-    // `bin` gets a trailing slash. So Go treats `bin` as a folder, also if only one package is built.
+    // `bin` gets a trailing slash. So Go treats `bin` as a folder, even if only one package is built.
     go.arg("-o").arg(bin.join("")).args(module.packages.values());
     tool::run(&mut go, BUILD_LIMIT)?;
     Ok(module.packages.iter().map(|(name, package)| (name.clone(), bin.join(program_name(package)))).collect())

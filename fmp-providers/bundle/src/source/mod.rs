@@ -229,7 +229,7 @@ impl SourceError {
 /// compilers and digests of files.
 pub(crate) fn inputs(context: BuildContext<'_>, source: &Source) -> Result<String, SourceError> {
     match source {
-        // Cargo itself knows whether anything has changed.
+        // Cargo detects changes of the sources itself.
         Source::Own => Ok(String::new()),
         // Downloads have no further inputs. Repeating a download would be useless, because the lock would refuse different
         // content. For the platform's archive, `source` already contains the digests of the files.

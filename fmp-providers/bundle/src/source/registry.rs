@@ -28,7 +28,7 @@ pub(super) const SCHEME: &str = "oci://";
 const MANIFEST_TYPES: &str = "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, \
      application/vnd.docker.distribution.manifest.list.v2+json, application/vnd.docker.distribution.manifest.v2+json";
 
-/// The domain in the names of Docker Hub's images, and the address of Docker Hub's registry. Both differ.
+/// The domain in the names of Docker Hub's images, and the address of Docker Hub's registry. They are different hosts.
 const DOCKER_HUB: (&str, &str) = ("docker.io", "registry-1.docker.io");
 
 /// One repository of a registry.

@@ -167,7 +167,8 @@ impl Store {
         Ok(path)
     }
 
-    /// Deletes what [`zstd`](Self::zstd) and [`blake3`](Self::blake3) have made of a file, so that the next calls make it again.
+    /// Deletes the copy and the digest that [`zstd`](Self::zstd) and [`blake3`](Self::blake3) have derived from a file. The next
+    /// calls create them again.
     pub fn forget_derived(&self, digest: Digest) {
         for folder in ["zstd", "blake3"] {
             // Without such a file there is nothing to delete.
@@ -199,8 +200,7 @@ impl Store {
 
     /// Stores `content` and a compressed copy of it.
     ///
-    /// # Errors
-    /// [`StoreError::Write`], also if `content` can't be read to its end.
+    /// # Errors [`StoreError::Write`], even if `content` can't be read to its end.
     pub fn put(&self, content: impl Read) -> Result<Stored, StoreError> {
         let path = self.folder("blobs");
         let (plain, twin) = self.copy(content).map_err(|source| StoreError::Write { path, source })?;

@@ -26,7 +26,7 @@ pub(crate) const SECRET: &str = "canary/secret+key";
 /// How many objects a list has at most. A client has to ask for the rest.
 const LIST_LENGTH: usize = 2;
 
-/// How many bytes are read at once if the line is slow.
+/// How many bytes are read at once if the connection is slow.
 const SLOW_PART: usize = 16 << 10;
 
 /// A server that answers until the process ends.
@@ -65,7 +65,7 @@ pub(crate) struct State {
 #[derive(Debug, Default)]
 pub(crate) struct Upload {
     pub(crate) name: String,
-    /// When it began, in seconds since 1970.
+    /// The time when the upload began, in seconds since 1970.
     pub(crate) begun: u64,
     pub(crate) parts: BTreeMap<u32, Vec<u8>>,
 }
@@ -113,7 +113,8 @@ impl Server {
         self.state.lock().expect("no test fails while it looks")
     }
 
-    /// Answers the requests of one connection. A client that waits before it sends a content gets errors without sending it.
+    /// Answers the requests of one connection. If a client waits before it sends the body, it gets an error without sending the
+    /// body.
     fn serve(&self, connection: &TcpStream) {
         let mut input = BufReader::new(connection);
         while let Some(mut request) = Request::read_head(&mut input) {
@@ -255,7 +256,7 @@ impl State {
         (200, String::new(), b"<CompleteMultipartUploadResult></CompleteMultipartUploadResult>".to_vec())
     }
 
-    /// A part of the list. The token is the last name of the part before.
+    /// One page of the list. The continuation token is the last name of the previous page.
     fn list(&self, prefix: &str, after: Option<String>) -> Answer {
         let after = after.unwrap_or_default();
         let left: Vec<_> = self.objects.iter().filter(|(name, _)| name.starts_with(prefix) && **name > after).collect();
