@@ -12,7 +12,7 @@ use super::{
     key::{LATER_KEYS, numbered},
 };
 
-/// The certificate authorities of a cluster. The first ones are the same as with kubeadm.
+/// The certificate authorities of a cluster. A new cluster has the same authorities as with kubeadm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Authority {
     /// The first authority that signs the certificates of API servers, kubelets and clients of the API.

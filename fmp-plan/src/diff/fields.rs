@@ -1,9 +1,8 @@
 //! Compares the fields of an object in the API with those of its wanted manifest.
 //!
-//! A field that FMP owns contains the value that FMP applied, even if the API writes the value in another way (`100m` for
-//! `0.1`). So this field differs only if the manifest has changed. A field that another manager took over is compared by its
-//! present value. The code knows no kinds of objects: the API's set of owned fields (`managedFields`) shows which lists are
-//! maps with keys.
+//! A field that FMP owns contains the value that FMP applied, even if the API writes the value in another way (`100m` for `0.1`).
+//! So this field differs only if the manifest has changed. A field that another manager took over is compared by its present
+//! value. The code has no schemas of kinds. It reads from `managedFields` which lists are identified by keys.
 
 use std::collections::BTreeMap;
 

@@ -416,8 +416,8 @@ fn etcd_obstacle(spec: &Spec, observed: &Observed) -> Option<String> {
     Some(format!("etcd's member on {who} answers: an upgrade would stop half-way"))
 }
 
-/// The facts that the order of an upgrade rests on, besides the resources that the upgrade changes: the version that
-/// each apiserver runs.
+/// The facts about the version of each apiserver. The order of an upgrade depends on them, in addition to the resources that the
+/// upgrade changes.
 pub(crate) fn versions_used(spec: &Spec) -> BTreeSet<FactKey> {
     let unit = || "kube-apiserver.service".into();
     spec.mains().map(|(node, _)| FactKey::Unit { node: node.clone(), unit: unit() }).collect()
