@@ -109,7 +109,8 @@ fn write_sealed(format: u32, plan: &impl Serialize, mut out: impl Write) -> io::
 
 /// Reads a plan that [`write()`] wrote, in any of the [`FORMATS`].
 ///
-/// # Errors Fails if the text was truncated or edited, has another format, or contains unknown fields.
+/// # Errors
+/// Fails if the text was truncated or edited, has another format, or contains unknown fields.
 pub fn read(text: &str) -> Result<Plan, CodecError> {
     let OnlyFormat { format } = serde_json::from_str(text).map_err(codec_error)?;
     let plan = match format {

@@ -27,8 +27,8 @@ impl Storage {
     ///
     /// The file is opened once, so it may be deleted meanwhile.
     ///
-    /// # Errors The file can't be read, or the storage refuses it. The incomplete upload is then aborted, if the storage still
-    /// answers.
+    /// # Errors
+    /// The file can't be read, or the storage refuses it. The incomplete upload is then aborted, if the storage still answers.
     pub fn store(&self, name: &str, path: &Path) -> Result<(), StorageError> {
         let file = File::open(path)?;
         let (key, bytes) = (self.key(name), file.metadata()?.len());

@@ -33,7 +33,8 @@ pub struct UpgradeRisks {
 
 /// Asks the first main that answers for the pods, and every main for the requests to its apiserver.
 ///
-/// # Errors No main can list the pods.
+/// # Errors
+/// No main can list the pods.
 pub(crate) async fn risks(mains: &[Main<'_>], to: KubeVersion) -> Result<UpgradeRisks, String> {
     let mut risks = UpgradeRisks::default();
     let mut pods = Err("there is no main to ask".to_owned());

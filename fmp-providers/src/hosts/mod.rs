@@ -252,7 +252,8 @@ impl HostProvider {
 impl HostProvider {
     /// Asks the mains what would stop or break an upgrade of Kubernetes to the version `to`.
     ///
-    /// # Errors Returns why no main can answer.
+    /// # Errors
+    /// Returns why no main can answer.
     pub async fn upgrade_risks(&self, to: KubeVersion) -> Result<UpgradeRisks, String> {
         let mains: Vec<_> = self.hosts.iter().filter(|(_, host)| host.main).collect();
         upgrade::risks(&mains, to).await
