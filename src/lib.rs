@@ -1,13 +1,50 @@
-//! FMP as a library. The `fmp` program uses the same functions.
+//! FMP as a library. The `fmp` program only reads its arguments, calls these functions and prints their results.
 //!
-//! [`plan`] makes a plan from a specification, a bundle lock and an observation, without any I/O. [`apply()`] observes a
-//! cluster, plans, and carries out the plans until the cluster is in sync. It works with the providers in [`providers`] or
-//! with your own.
+//! Open a [`Cluster`] from its files, and call the function with the name of the command:
+//!
+//! ```no_run
+//! # async fn example() -> fmp::Result<()> {
+//! let cluster = fmp::Cluster::open("cluster.toml")?;
+//! if fmp::status(&cluster).await?.healthy {
+//!     fmp::backup(&cluster, "backups").await?;
+//! }
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! Two functions need no files. [`plan`] makes a plan from a specification, a bundle lock and an observation, without any I/O.
+//! [`apply()`] brings a cluster into sync with the providers in [`providers`] or with your own.
 
+pub mod access;
 pub mod apply;
+pub mod backup;
+pub mod check;
+mod cluster;
+mod destroy;
+pub mod doctor;
+mod error;
+pub mod history;
 pub mod observe;
+pub mod plans;
+mod redact;
+pub mod rehearse;
+pub mod restore;
+pub mod status;
+pub mod upgrade;
 
-pub use apply::apply;
+pub use self::{
+    apply::apply,
+    backup::backup,
+    check::check,
+    cluster::{Cluster, Connections, Files, Message},
+    destroy::destroy,
+    doctor::doctor,
+    error::{Error, Result},
+    history::history,
+    rehearse::rehearse,
+    restore::restore,
+    status::status,
+};
 pub use fmp_bundle as bundle;
 pub use fmp_core as core;
 pub use fmp_exec as exec;

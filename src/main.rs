@@ -1,19 +1,10 @@
 //! The `fmp` program: parses the command line, runs the command, and prints errors.
 
-mod backup;
-mod checkout;
-mod cli;
 mod cmd;
-mod exit;
-mod manifests;
-mod output;
-mod referenced_files;
-mod session;
-mod simulated_lock;
 
 use clap::Parser;
 
-use crate::{cli::Cli, exit::Exit};
+use crate::cmd::{Exit, cli::Cli, output};
 
 fn main() -> Exit {
     let cli = match Cli::try_parse() {

@@ -11,12 +11,28 @@ use fmp_core::{
 };
 use fmp_exec::{
     ExtraQuestions, Questions, ask,
-    provider::{BackupQuestion, HealthQuestion, NameQuestion},
+    provider::{BackupQuestion, HealthQuestion, HostQuestions, NameQuestion},
 };
 pub use fmp_providers::driver::observe;
 
 /// The port of every DNS server.
 const DNS_PORT: u16 = 53;
+
+/// Which questions the hosts are asked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum QuestionSet {
+    /// The questions that a plan needs.
+    Plan,
+    /// The questions that a plan needs. The hosts compute the digests of large files again.
+    Deep,
+    /// The questions that a plan needs, and those about the requirement profile.
+    Requirements,
+    /// The questions of `Requirements`, and those that only `fmp doctor` needs.
+    Health,
+    /// The questions that a plan needs, and those about all pods, for a rehearsal.
+    Workloads,
+}
 
 /// The questions whose answers a plan for `spec` needs.
 ///
@@ -58,8 +74,7 @@ pub fn add_health(questions: &mut Questions, spec: &Spec) {
     for (name, node) in &spec.nodes {
         let Some(host) = questions.hosts.get_mut(name) else { continue };
         if spec.settings >= SettingsVersion::V2 && node.role.is_of_kubernetes() {
-            // A host returns the text of a file that differs from the wanted one.
-            host.files.insert(paths::RENEWAL_NOTE.into(), Digest::of(""));
+            ask_for_text(host, paths::RENEWAL_NOTE);
         }
         let is_main = node.role == Role::Main;
         let (containerd, etcd, kubelet) = (&*directories.containerd, &*directories.etcd, &*directories.kubelet);
@@ -81,6 +96,11 @@ pub fn add_health(questions: &mut Questions, spec: &Spec) {
                 .map(|backups| BackupQuestion { cluster: spec.name.clone(), directory: backups.directory.clone() }),
         });
     }
+}
+
+/// Asks a host for the text of a file. A host returns the text of each file that differs from the wanted one, here an empty file.
+fn ask_for_text(host: &mut HostQuestions, path: &str) {
+    host.files.insert(path.into(), Digest::of(""));
 }
 
 /// The question for the name of the API's Service, which every cluster has. `None` if FMP does not install a DNS server.

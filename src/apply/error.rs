@@ -3,6 +3,7 @@
 use fmp_core::{Finding, NodeName, role::LowerError};
 use fmp_exec::lease::Refused;
 use fmp_providers::driver::DriveError;
+use miette::miette;
 
 /// The reason why the last round of a run did not start. This round changed nothing.
 #[derive(Debug, thiserror::Error)]
@@ -32,6 +33,23 @@ pub enum ApplyError {
     /// The run was asked to stop while no plan was being carried out.
     #[error("stopped as requested; the next plan shows what is left to do")]
     Stopped,
+}
+
+impl From<ApplyError> for crate::Error {
+    /// Adds advice to the error.
+    fn from(error: ApplyError) -> Self {
+        Self::from(match &error {
+            ApplyError::Questions(cause) | ApplyError::Plan(cause) => {
+                miette!(help = cause.remedy(), "{error}: {cause}")
+            }
+            ApplyError::Unfenced(_) => miette!(
+                help = "nothing was changed; find the command on the host with `ls /run/fmp/running` and `systemctl status NAME`, \
+                        wait until it has ended or stop it, then run `fmp apply` again",
+                "{error}"
+            ),
+            _ => miette::Report::from_err(error),
+        })
+    }
 }
 
 fn messages(findings: &[Finding]) -> String {

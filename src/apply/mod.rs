@@ -1,13 +1,15 @@
 //! Brings a cluster into sync: observes, plans, takes the lease and carries out the plan, until no change is left.
 //!
-//! This module connects the state machine of a run, [`fmp_exec::run::Run`], with providers. `fmp apply` uses this module too.
-//! Read [`apply`] first.
+//! This module connects the state machine of a run, [`fmp_exec::run::Run`], with providers. Read [`apply`] first.
+//! For a [`Cluster`], [`prepare()`] adds the checks and the record of `fmp apply`.
 
 mod drive;
 mod error;
 mod interrupts;
 mod options;
+mod prepare;
 mod process;
+mod saved;
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -33,8 +35,9 @@ use fmp_plan::{Plan, Standing};
 use fmp_providers::driver::{self, lease::Lease};
 use interrupts::Interrupts;
 pub use options::{Event, NewerFiles, Options};
+pub use prepare::{Prepared, Refusal, prepare};
 
-use crate::observe;
+use crate::{Cluster, observe};
 
 /// Brings the cluster of `spec` into sync. Holds the cluster's lease while it changes hosts.
 ///
@@ -123,6 +126,17 @@ pub async fn take_lease(
 ) -> Result<Lease, ApplyError> {
     let client = run::lease_for(spec, observed, process::record_of_this_process());
     begin_lease(client, providers, took_over).await?.map_err(ApplyError::Refused)
+}
+
+/// Takes the lease of a cluster, for work that changes hosts without a plan.
+pub(crate) async fn lease_of(cluster: &Cluster, observed: &Observed) -> crate::Result<Lease> {
+    let mut took_over = |holder: &LeaseRecord| cluster.note(&describe_takeover(holder));
+    Ok(take_lease(&cluster.spec, observed, &cluster.connections()?.providers, &mut took_over).await?)
+}
+
+/// Says in one sentence that this run has taken the lease of a dead run.
+pub fn describe_takeover(LeaseRecord { holder, pid, epoch, .. }: &LeaseRecord) -> String {
+    format!("the earlier run of {holder} (process {pid}, epoch {epoch}) has died; this run takes over")
 }
 
 async fn begin_lease(

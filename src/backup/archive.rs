@@ -20,7 +20,7 @@ use fmp_core::{
 use miette::{IntoDiagnostic as _, WrapErr as _, miette};
 
 use super::{Mains, program, workspace::Workspace};
-use crate::session::Session;
+use crate::Cluster;
 
 /// The size in bytes up to which a description is read. That of a large cluster has a few kilobytes.
 const LARGEST_DESCRIPTION: u64 = 16 << 20;
@@ -30,7 +30,7 @@ const TAKE_ANOTHER: &str = "nothing was changed; take another copy of this backu
 
 /// A decrypted and checked backup.
 #[derive(Debug)]
-pub(crate) struct OpenBackup {
+pub struct OpenBackup {
     pub(crate) description: Backup,
     /// What the mains of the cluster need from the backup.
     pub(crate) mains: Mains,
@@ -38,16 +38,21 @@ pub(crate) struct OpenBackup {
 }
 
 impl OpenBackup {
+    /// The origin and the content of the backup.
+    pub const fn description(&self) -> &Backup {
+        &self.description
+    }
+
     /// Decrypts the backup in `file` with the key in the file `identity`, and checks it.
     ///
     /// # Errors
     /// The key does not fit; or the backup is damaged, incomplete, or that of another cluster.
-    pub(crate) async fn open(session: &Session, file: &Path, identity: &Path) -> miette::Result<Self> {
-        let mains = Mains::of(&session.spec, &session.lock)?;
-        let (cluster, keys) = (session.spec.name.clone(), session.spec.keys.clone());
-        let wanted = WantedContent { cluster, files: mains.shared_files(), keys };
+    pub(crate) async fn open(cluster: &Cluster, file: &Path, identity: &Path) -> miette::Result<Self> {
+        let mains = Mains::of(&cluster.spec, &cluster.lock)?;
+        let (name, keys) = (cluster.spec.name.clone(), cluster.spec.keys.clone());
+        let wanted = WantedContent { cluster: name, files: mains.shared_files(), keys };
         let folder = Workspace::for_backup(file)?;
-        let (age, file, identity) = (program(session, "age"), file.to_owned(), identity.to_owned());
+        let (age, file, identity) = (program(cluster, "age"), file.to_owned(), identity.to_owned());
         let into = folder.path().to_owned();
         let reading = tokio::task::spawn_blocking(move || decrypt(&age, &file, &identity, &into, &wanted));
         let description = reading.await.into_diagnostic()??;

@@ -12,7 +12,7 @@ use fmp_core::{
 use miette::{IntoDiagnostic as _, WrapErr as _, miette};
 
 use super::{Mains, OpenBackup, archive::write_private_file, trial, workspace::Workspace};
-use crate::session::{Connections, Session};
+use crate::{Cluster, Connections};
 
 /// The beginning of every file that age has encrypted.
 const ENCRYPTED: &[u8] = b"age-encryption.org/";
@@ -22,7 +22,7 @@ impl OpenBackup {
     ///
     /// # Errors
     /// The file is no whole snapshot, or no main has all keys.
-    pub(crate) async fn of_snapshot(session: &Session, connections: &Connections, file: &Path) -> miette::Result<Self> {
+    pub(crate) async fn of_snapshot(cluster: &Cluster, connections: &Connections, file: &Path) -> miette::Result<Self> {
         let at = || file.display().to_string();
         let mut source = File::open(file).into_diagnostic().wrap_err_with(at)?;
         let mut beginning = Vec::new();
@@ -40,18 +40,18 @@ impl OpenBackup {
         write_private_file(folder.path(), SNAPSHOT, &mut (&*beginning).chain(source))
             .into_diagnostic()
             .wrap_err_with(at)?;
-        let status = trial::snapshot_status(session, folder.path()).await;
+        let status = trial::snapshot_status(cluster, folder.path()).await;
         let status = status.wrap_err_with(|| format!("{} is no snapshot of etcd", at()))?;
-        let mains = Mains::of(&session.spec, &session.lock)?;
-        let (node, cluster_id) = fetch_keys(session, connections, &mains.shared_files(), folder.path()).await?;
+        let mains = Mains::of(&cluster.spec, &cluster.lock)?;
+        let (node, cluster_id) = fetch_keys(cluster, connections, &mains.shared_files(), folder.path()).await?;
         let digest = fmp_bundle::digest_of(&snapshot).into_diagnostic().wrap_err_with(at)?;
         let description = Backup {
             format: FORMAT,
-            cluster: session.spec.name.clone(),
+            cluster: cluster.spec.name.clone(),
             cluster_id,
             node,
             created: 0,
-            kubernetes: session.spec.kubernetes,
+            kubernetes: cluster.spec.kubernetes,
             revision: status.revision,
             keys: 0,
             files: [(SNAPSHOT.to_owned(), digest)].into(),
@@ -62,13 +62,13 @@ impl OpenBackup {
 
 /// Copies the files that all mains share from the first main that has all of them. Returns its name and the id of the cluster.
 async fn fetch_keys(
-    session: &Session,
+    cluster: &Cluster,
     connections: &Connections,
     paths: &BTreeSet<&'static str>,
     folder: &Path,
 ) -> miette::Result<(NodeName, String)> {
     let mut why = Vec::new();
-    for (main, _) in session.spec.mains() {
+    for (main, _) in cluster.spec.mains() {
         match read_files(connections, main, paths).await {
             Ok(files) => {
                 for (path, content) in &files {

@@ -9,8 +9,8 @@ use fmp_core::{credentials, host_program::backup::id_and_time_of_backup};
 use fmp_s3::{Keys, Storage, Stored};
 use miette::{IntoDiagnostic as _, WrapErr as _, miette};
 
-use super::{duration, seconds_now, until_stopped, workspace::Workspace};
-use crate::{cli::Paths, exit::Exit, output, session::Session};
+use super::workspace::Workspace;
+use crate::{Cluster, Result};
 
 /// What a backup in the bucket begins with on the command line.
 const IN_BUCKET: &str = "storage:";
@@ -40,45 +40,50 @@ impl FoundBackup {
     }
 }
 
-/// `fmp backup list`.
-pub(crate) async fn list(paths: &Paths) -> miette::Result<Exit> {
-    let session = Session::open_for_machines(paths)?;
-    let (storage, cluster) = (connect(&session)?, session.spec.name.clone());
-    let backups = until_stopped(in_background(move || backups(&storage, &cluster))).await?;
-    let now = seconds_now();
-    for (time, Stored { name, bytes, .. }) in &backups {
-        let age = duration(now.saturating_sub(*time));
-        output::print(&format!("{name}: {} MB, {age} old\n", bytes.div_ceil(1_000_000)));
-    }
-    if backups.is_empty() {
-        output::print_note("the bucket has no backup of this cluster");
-    }
-    Ok(Exit::Success)
+/// A backup in the bucket.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct Listed {
+    /// When the backup was made, in seconds since 1970.
+    pub time: u64,
+    /// The name of the file.
+    pub name: String,
+    /// The length of the file in bytes.
+    pub bytes: u64,
+}
+
+/// Lists the cluster's backups in the bucket. The newest is the last.
+///
+/// # Errors
+/// `cluster.toml` has no section `[backup.storage]`, or the storage does not answer.
+pub async fn list(cluster: &Cluster) -> Result<Vec<Listed>> {
+    let (storage, name) = (connect(cluster)?, cluster.spec.name.clone());
+    Ok(in_background(move || backups(&storage, &name)).await?)
 }
 
 /// Returns the backup that the user has named: a file, or a copy of one in the bucket.
 ///
 /// # Errors
 /// The storage does not answer, or has no such backup.
-pub(crate) async fn found(session: &Session, named: &Path) -> miette::Result<FoundBackup> {
+pub(crate) async fn found(cluster: &Cluster, named: &Path) -> miette::Result<FoundBackup> {
     let Some(name) = named.to_str().and_then(|named| named.strip_prefix(IN_BUCKET)) else {
         return Ok(FoundBackup::Own(named.to_owned()));
     };
-    let (storage, cluster, name) = (connect(session)?, session.spec.name.clone(), name.to_owned());
+    let (storage, owner, name) = (connect(cluster)?, cluster.spec.name.clone(), name.to_owned());
     let folder = Workspace::on_disk()?;
     let to = folder.path().join(FETCHED);
     let fetching = in_background(move || {
         let name = match name.as_str() {
-            LATEST => backups(&storage, &cluster)?.pop().map(|(_, stored)| stored.name),
+            LATEST => backups(&storage, &owner)?.pop().map(|newest| newest.name),
             _ => Some(name),
         };
-        let name = name.ok_or_else(|| miette!("the bucket has no backup of the cluster {cluster}"))?;
+        let name = name.ok_or_else(|| miette!("the bucket has no backup of the cluster {owner}"))?;
         let mut file = File::create_new(to).into_diagnostic().wrap_err("there is no file for the backup")?;
         let bytes = storage.fetch(&name, &mut file).into_diagnostic().wrap_err_with(|| name.clone())?;
-        output::print_note(&format!("fetched {name}: {} MB", bytes.div_ceil(1_000_000)));
-        Ok(())
+        Ok(format!("fetched {name}: {} MB", bytes.div_ceil(1_000_000)))
     });
-    fetching.await.map(|()| FoundBackup::Fetched(folder))
+    cluster.note(&fetching.await?);
+    Ok(FoundBackup::Fetched(folder))
 }
 
 async fn in_background<T: Send + 'static>(
@@ -87,23 +92,23 @@ async fn in_background<T: Send + 'static>(
     tokio::task::spawn_blocking(work).await.into_diagnostic()?
 }
 
-fn connect(session: &Session) -> miette::Result<Storage> {
-    let keys = session.storage_keys()?;
-    let storage = session.spec.backup.as_ref().and_then(|backups| backups.storage.as_ref());
+fn connect(cluster: &Cluster) -> miette::Result<Storage> {
+    let keys = cluster.storage_keys()?;
+    let storage = cluster.spec.backup.as_ref().and_then(|backups| backups.storage.as_ref());
     let (Some(storage), Some((access, secret))) = (storage, credentials::pair(keys)) else {
         return Err(miette!("the keys of the storage can't be used"));
     };
     Storage::new(storage.bucket.clone(), Keys::new(access, secret.expose())).into_diagnostic()
 }
 
-/// The backups of the cluster in the bucket, each with the time when it was made, in seconds since 1970. The newest is the last.
+/// The backups of the cluster in the bucket. The newest is the last.
 ///
 /// Their names have the time by the clock of their main. If that was ahead, the storage got the backup earlier than its name says.
-fn backups(storage: &Storage, cluster: &str) -> miette::Result<Vec<(u64, Stored)>> {
+fn backups(storage: &Storage, cluster: &str) -> miette::Result<Vec<Listed>> {
     let stored = storage.list(&format!("{cluster}-")).into_diagnostic().wrap_err("the bucket can't be listed")?;
     let made = |stored: Stored| {
         let named = id_and_time_of_backup(cluster, &stored.name)?.1;
-        Some((stored.time.map_or(named, |time| time.min(named)), stored))
+        Some(Listed { time: stored.time.map_or(named, |time| time.min(named)), name: stored.name, bytes: stored.bytes })
     };
     let mut backups: Vec<_> = stored.into_iter().filter_map(made).collect();
     backups.sort_unstable();

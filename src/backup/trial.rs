@@ -14,7 +14,7 @@ use tokio::{
 };
 
 use super::{OpenBackup, program};
-use crate::session::Session;
+use crate::Cluster;
 
 /// The time limit for etcd's first answer. A snapshot of some gigabytes takes seconds.
 const READY_LIMIT: Duration = Duration::from_mins(2);
@@ -43,9 +43,9 @@ pub(super) struct SnapshotStatus {
 ///
 /// # Errors
 /// The file is no whole snapshot.
-pub(super) async fn snapshot_status(session: &Session, folder: &Path) -> miette::Result<SnapshotStatus> {
+pub(super) async fn snapshot_status(cluster: &Cluster, folder: &Path) -> miette::Result<SnapshotStatus> {
     let status =
-        run(&program(session, "etcdutl"), folder, &["snapshot", "status", SNAPSHOT, "--write-out=json"]).await?;
+        run(&program(cluster, "etcdutl"), folder, &["snapshot", "status", SNAPSHOT, "--write-out=json"]).await?;
     serde_json::from_str(&status).into_diagnostic().wrap_err("the status of the snapshot can't be read")
 }
 
@@ -53,10 +53,10 @@ pub(super) async fn snapshot_status(session: &Session, folder: &Path) -> miette:
 ///
 /// # Errors
 /// The snapshot can't be restored, or does not have what the description says.
-pub(super) async fn count_objects(session: &Session, backup: &OpenBackup) -> miette::Result<BTreeMap<String, usize>> {
+pub(super) async fn count_objects(cluster: &Cluster, backup: &OpenBackup) -> miette::Result<BTreeMap<String, usize>> {
     let folder = backup.folder();
-    let etcdutl = program(session, "etcdutl");
-    let status = snapshot_status(session, folder).await?;
+    let etcdutl = program(cluster, "etcdutl");
+    let status = snapshot_status(cluster, folder).await?;
     let described = backup.description.revision;
     if status.revision != described {
         return Err(miette!(
@@ -69,8 +69,8 @@ pub(super) async fn count_objects(session: &Session, backup: &OpenBackup) -> mie
     let (name, url) = (format!("--name={MEMBER}"), format!("--initial-advertise-peer-urls={PEER_URL}"));
     let data = format!("--data-dir={MEMBER}");
     run(&etcdutl, folder, &["snapshot", "restore", SNAPSHOT, &data, &name, &members, &url]).await?;
-    let mut etcd = start_etcd(&program(session, "etcd"), folder, &[&data, &name, &members, &url])?;
-    let keys = list_keys(&program(session, "etcdctl"), folder, &mut etcd).await;
+    let mut etcd = start_etcd(&program(cluster, "etcd"), folder, &[&data, &name, &members, &url])?;
+    let keys = list_keys(&program(cluster, "etcdctl"), folder, &mut etcd).await;
     etcd.kill().await.into_diagnostic().wrap_err("etcd can't be ended")?;
     Ok(count_by_kind(&keys?))
 }

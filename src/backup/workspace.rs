@@ -122,7 +122,7 @@ fn remove(folder: &Path) {
 }
 
 /// Removes the folders that killed programs of this user have left, and ends an etcd that still runs there.
-pub(crate) fn remove_abandoned() {
+pub fn remove_abandoned() {
     for place in [Path::new(MEMORY), &env::temp_dir()] {
         let entries = fs::read_dir(place).into_iter().flatten().flatten();
         for path in entries.map(|entry| entry.path()).filter(|path| is_abandoned(path)) {

@@ -1,129 +1,99 @@
-//! `fmp backup`: makes a backup on a main node and copies it to this computer. `fmp backup verify` checks one.
+//! `fmp backup`, `fmp backup verify` and `fmp backup list`.
 
 use std::{
-    fs,
-    io::Write as _,
-    path::{Path, PathBuf},
+    path::Path,
+    time::{SystemTime, UNIX_EPOCH},
 };
 
-use fmp_core::{
-    NodeName,
-    host_program::backup::{BackupNote, MadeBackup, StorageNote, id_and_time_of_backup},
-    role::paths::{BACKUP_NOTE, unit::BACKUP},
+use fmp::{
+    Cluster,
+    backup::{Listed, Saved, Verified},
 };
-use fmp_providers::transport::{Input, Transport};
-use miette::{IntoDiagnostic as _, WrapErr as _, miette};
+use fmp_core::backup::Backup;
 
-use crate::{
-    cli::{BackupArgs, BackupCommand, Paths},
-    exit::Exit,
-    output,
-    session::Session,
-};
+use super::{Exit, output};
 
-/// The largest part of a backup that is copied at once, in bytes. The memory has to hold it.
-const PART_BYTES: u64 = 16 << 20;
-
-/// `fmp backup`. If a main can't make a backup, the next one tries.
-pub(crate) async fn run(paths: &Paths, args: &BackupArgs) -> miette::Result<Exit> {
-    match &args.command {
-        Some(BackupCommand::Verify { backup, identity }) => crate::backup::verify(paths, backup, identity).await,
-        Some(BackupCommand::List) => crate::backup::list(paths).await,
-        None => crate::backup::until_stopped(make_and_copy(paths, args)).await,
-    }
+/// `fmp backup`.
+pub(crate) async fn make(cluster: &Cluster, to: &Path) -> miette::Result<Exit> {
+    let Saved { path, node, bytes, revision, keys, .. } = fmp::backup(cluster, to).await?;
+    let (path, mb) = (path.display(), bytes.div_ceil(1_000_000));
+    output::print(&format!("{path}: {mb} MB, etcd revision {revision}, {keys} keys, made by {node}\n"));
+    Ok(Exit::Success)
 }
 
-async fn make_and_copy(paths: &Paths, args: &BackupArgs) -> miette::Result<Exit> {
-    let session = Session::open_for_machines(paths)?;
-    if session.spec.backup.is_none() {
-        let help =
-            "add `[backup]` with your public key to cluster.toml, then run `fmp apply`; docs/BACKUP.md shows how";
-        return Err(miette!(
-            help = help,
-            "cluster.toml has no section [backup], so it is not known who may read backups"
-        ));
+/// `fmp backup verify`.
+pub(crate) async fn verify(cluster: &Cluster, file: &Path, identity: &Path) -> miette::Result<Exit> {
+    let Verified { description, objects, .. } = fmp::backup::verify(cluster, file, identity).await?;
+    output::print(&format!("{}\n", origin(&description)));
+    for (kind, count) in &objects {
+        output::print(&format!("{count:>8} {kind}\n"));
     }
-    let connections = session.connections()?;
-    super::require_real_hosts(&connections)?;
-    fs::create_dir_all(&args.to).into_diagnostic().wrap_err_with(|| args.to.display().to_string())?;
-    for (node, _) in session.spec.mains() {
-        let link = &connections.links[node];
-        match make(link).await {
-            Ok(made) => {
-                let path = fetch(link, &made, &args.to).await.wrap_err_with(|| copy_error(node, &made))?;
-                let MadeBackup { bytes, revision, keys, .. } = made;
-                let (path, mb) = (path.display(), bytes.div_ceil(1_000_000));
-                output::print(&format!("{path}: {mb} MB, etcd revision {revision}, {keys} keys, made by {node}\n"));
-                if session.spec.backup.as_ref().is_some_and(|backups| backups.storage.is_some()) {
-                    report_storage(link, node, &session.spec.name, &made).await;
-                }
-                return Ok(Exit::Success);
-            }
-            Err(why) => output::print_note(&format!("{node} made no backup: {why}")),
-        }
-    }
-    Err(miette!(help = "`fmp doctor` names what is wrong with the cluster", "no main could make a backup"))
+    output::print(&format!("the backup is complete: {} objects can be restored\n", objects.values().sum::<usize>()));
+    Ok(Exit::Success)
 }
 
-fn copy_error(node: &NodeName, made: &MadeBackup) -> String {
-    format!("the backup is {} on {node}, but it could not be copied to this computer", made.path)
+/// `fmp backup list`.
+pub(crate) async fn list(cluster: &Cluster) -> miette::Result<Exit> {
+    let backups = fmp::backup::list(cluster).await?;
+    for Listed { time, name, bytes, .. } in &backups {
+        output::print(&format!("{name}: {} MB, {} old\n", bytes.div_ceil(1_000_000), age(*time)));
+    }
+    if backups.is_empty() {
+        output::print_note("the bucket has no backup of this cluster");
+    }
+    Ok(Exit::Success)
 }
 
-/// Says how far the main is with storing its new backup in the bucket.
-async fn report_storage(link: &impl Transport, node: &NodeName, cluster: &str, made: &MadeBackup) {
-    let name = Path::new(&made.path).file_name().and_then(|name| name.to_str()).unwrap_or_default();
-    let time = id_and_time_of_backup(cluster, name).map(|(_, time)| time);
-    match read_note(link).await.ok().flatten().and_then(|note| note.stored) {
-        Some(StorageNote { problem: Some(problem), .. }) => {
-            output::print_note(&format!("the storage has not done all of its part: {problem}"));
-        }
-        Some(StorageNote { newest, .. }) if newest == time => {}
-        _ => output::print_note(&format!(
-            "{node} is still storing it in the bucket; `fmp backup list` shows it when it is there"
-        )),
+/// Says in one sentence where the backup comes from and how old it is.
+pub(super) fn origin(description: &Backup) -> String {
+    if description.created == 0 {
+        return format!("snapshot of etcd at revision {}, with the keys of {}", description.revision, description.node);
     }
+    format!(
+        "backup of {} (Kubernetes {}), made by {} {} ago",
+        description.cluster,
+        description.kubernetes,
+        description.node,
+        age(description.created)
+    )
 }
 
-/// Reads what the main has noted about its last backup.
-async fn read_note(link: &impl Transport) -> Result<Option<BackupNote>, String> {
-    let note = link.run("cat", &["--", BACKUP_NOTE], Input::Empty).await.map_err(|error| error.to_string())?;
-    Ok(serde_json::from_slice(&note.stdout).ok())
+/// How long ago `time` was, which is in seconds since 1970.
+fn age(time: u64) -> String {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
+    duration(now.saturating_sub(time))
 }
 
-/// Lets a main make a backup, and waits for it. If the main is already making one, that one is awaited.
-async fn make(link: &impl Transport) -> Result<MadeBackup, String> {
-    let started =
-        link.run("systemctl", &["start", "--", BACKUP], Input::Empty).await.map_err(|error| error.to_string())?;
-    match read_note(link).await? {
-        Some(BackupNote { made: Some(made), .. }) if started.success() => Ok(made),
-        Some(BackupNote { made: None, problem: Some(why), .. }) => Err(why),
-        _ if started.complaint().contains("not found") => Err("`fmp apply` has not set up its backups yet".to_owned()),
-        _ => Err(format!("`systemctl start {BACKUP}` failed: {}", started.complaint())),
-    }
+/// Writes a duration with the two largest units that it has.
+fn duration(seconds: u64) -> String {
+    let parts = [(86_400, "days"), (3_600, "hours"), (60, "minutes"), (1, "seconds")];
+    let largest = parts.iter().position(|(length, _)| seconds >= *length).unwrap_or(parts.len() - 1);
+    let mut rest = seconds;
+    let words = parts[largest..].iter().take(2).map(|&(length, unit)| {
+        let count = rest / length;
+        rest %= length;
+        let unit = if count == 1 { unit.trim_end_matches('s') } else { unit };
+        format!("{count} {unit}")
+    });
+    words.collect::<Vec<_>>().join(" ")
 }
 
-/// Copies a backup into the folder `to`, where it appears only when it is complete. Returns its path there.
-async fn fetch(link: &impl Transport, made: &MadeBackup, to: &Path) -> miette::Result<PathBuf> {
-    let name = Path::new(&made.path).file_name().unwrap_or_default();
-    let path = to.join(name);
-    let at = || path.display().to_string();
-    let mut file = tempfile::NamedTempFile::new_in(to).into_diagnostic().wrap_err_with(at)?;
-    let mut copied = 0;
-    while copied < made.bytes {
-        let (first, length) = (format!("+{}", copied + 1), PART_BYTES.min(made.bytes - copied).to_string());
-        let words: [&str; 6] = ["-c", "tail -c \"$1\" -- \"$2\" | head -c \"$3\"", "sh", &first, &made.path, &length];
-        let part = link.run("sh", &words, Input::Empty).await.into_diagnostic()?.stdout;
-        if part.is_empty() {
-            break;
-        }
-        file.write_all(&part).into_diagnostic().wrap_err_with(at)?;
-        copied += part.len() as u64;
+#[cfg(test)]
+mod tests {
+    use super::duration;
+
+    #[test]
+    fn a_duration_has_its_two_largest_units() {
+        let told = [0, 1, 59, 61, 3_600, 90_061, 864_000].map(duration);
+        let expected = [
+            "0 seconds",
+            "1 second",
+            "59 seconds",
+            "1 minute 1 second",
+            "1 hour 0 minutes",
+            "1 day 1 hour",
+            "10 days 0 hours",
+        ];
+        assert_eq!(told, expected);
     }
-    file.as_file().sync_all().into_diagnostic().wrap_err_with(at)?;
-    // The file is read again, because a mounted share may store something else than what was written.
-    if fmp_bundle::digest_of(file.path()).into_diagnostic().wrap_err_with(at)? != made.digest {
-        return Err(miette!("{} has another digest than the backup on the main", at()));
-    }
-    file.persist(&path).map_err(|failed| failed.error).into_diagnostic().wrap_err_with(at)?;
-    Ok(path)
 }

@@ -2,6 +2,7 @@
 
 use std::{os::unix::process::CommandExt as _, path::Path, process::Command};
 
+use fmp::Files;
 use fmp_bundle::{
     Manifest, Selection, Tools,
     lock::{self, SourceKind},
@@ -9,19 +10,18 @@ use fmp_bundle::{
 use fmp_core::{bundle::Lock, host_program, role, spec::Spec};
 use miette::{IntoDiagnostic, WrapErr as _, miette};
 
-use crate::{
-    cli::{BundleBuildArgs, BundleCommand, Paths},
-    exit::Exit,
+use super::{
+    Exit,
+    cli::{BundleBuildArgs, BundleCommand},
     output::{self, transfers::Transfers},
-    session,
 };
 
 /// `fmp bundle`.
-pub(crate) fn run(paths: &Paths, command: BundleCommand) -> miette::Result<Exit> {
+pub(crate) fn run(files: &Files, command: BundleCommand) -> miette::Result<Exit> {
     match command {
-        BundleCommand::Build(args) => build(paths, &args),
-        BundleCommand::Verify => verify(paths),
-        BundleCommand::List => list(paths),
+        BundleCommand::Build(args) => build(files, &args),
+        BundleCommand::Verify => verify(files),
+        BundleCommand::List => list(files),
         BundleCommand::Manifest => {
             output::print(Manifest::SHIPPED);
             Ok(Exit::Success)
@@ -32,15 +32,15 @@ pub(crate) fn run(paths: &Paths, command: BundleCommand) -> miette::Result<Exit>
 /// The environment variables that show that the user has chosen a proxy, or none, for this computer.
 const PROXY_VARIABLES: [&str; 6] = ["HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"];
 
-fn build(paths: &Paths, args: &BundleBuildArgs) -> miette::Result<Exit> {
-    let spec = spec_if_valid(paths);
+fn build(files: &Files, args: &BundleBuildArgs) -> miette::Result<Exit> {
+    let spec = spec_if_valid(files);
     if let Some(spec) = &spec {
         restart_with_proxy(spec)?;
     }
-    let store = paths.open_store()?;
-    let lock_path = paths.lock_path();
+    let store = files.open_store()?;
+    let lock_path = files.lock_path();
     let locked = if args.update { None } else { lock::read(&lock_path)? };
-    let manifest = select(paths, args, spec.as_ref(), locked.as_ref())?;
+    let manifest = select(files, args, spec.as_ref(), locked.as_ref())?;
     let transfers = Transfers::default();
     let note = |progress| transfers.print_line(&format!("{progress}"));
     let tell = |transfer| transfers.update_bar(&transfer);
@@ -73,12 +73,12 @@ fn restart_with_proxy(spec: &Spec) -> miette::Result<()> {
 
 /// Selects what to build, and reports what differs from the description.
 fn select(
-    paths: &Paths,
+    files: &Files,
     args: &BundleBuildArgs,
     spec: Option<&Spec>,
     locked: Option<&Lock>,
 ) -> miette::Result<Manifest> {
-    let manifest = bundle_description(paths, args.manifest.as_deref(), spec)?;
+    let manifest = bundle_description(files, args.manifest.as_deref(), spec)?;
     let prefer = args.from.iter().map(|kind| kind.parse()).collect::<Result<Vec<SourceKind>, _>>().into_diagnostic()?;
     let selection = Selection { prefer: &prefer, without: &args.without, locked };
     let needed = |manifest: &Manifest| match spec {
@@ -102,23 +102,23 @@ fn select(
 }
 
 /// `cluster.toml`, if there is one. A bundle can be built without it.
-fn spec_if_valid(paths: &Paths) -> Option<Spec> {
-    if !paths.file.exists() {
+fn spec_if_valid(files: &Files) -> Option<Spec> {
+    if !files.file.exists() {
         return None;
     }
-    let spec = session::spec(paths);
+    let spec = files.read_spec();
     if spec.is_err() {
-        let file = paths.file.display();
+        let file = files.file.display();
         output::print_note(&format!(
             "{file} has errors, so it is not known what the cluster needs: everything is built. `fmp plan` shows the errors"
         ));
     }
-    spec.ok().map(|(spec, _)| spec)
+    spec.ok()
 }
 
 /// The description of the bundle: the file that was named, `bundle.toml` in the folder of `cluster.toml`, or the built-in one.
-fn bundle_description(paths: &Paths, named: Option<&Path>, spec: Option<&Spec>) -> miette::Result<Manifest> {
-    let own = paths.file.with_file_name("bundle.toml");
+fn bundle_description(files: &Files, named: Option<&Path>, spec: Option<&Spec>) -> miette::Result<Manifest> {
+    let own = files.file.with_file_name("bundle.toml");
     if let Some(path) = named.or_else(|| Some(own.as_path()).filter(|path| path.exists())) {
         return Ok(Manifest::read(path)?);
     }
@@ -128,9 +128,9 @@ fn bundle_description(paths: &Paths, named: Option<&Path>, spec: Option<&Spec>) 
     Ok(shipped.for_kubernetes(spec.kubernetes)?)
 }
 
-fn verify(paths: &Paths) -> miette::Result<Exit> {
-    let lock = existing_lock(paths)?;
-    let damages = paths.open_store()?.verify(&lock);
+fn verify(files: &Files) -> miette::Result<Exit> {
+    let lock = files.read_lock()?;
+    let damages = files.open_store()?.verify(&lock);
     if damages.is_empty() {
         output::print(&format!("all {} artifacts are complete and undamaged\n", lock.entries().len()));
         return Ok(Exit::Success);
@@ -145,17 +145,12 @@ fn verify(paths: &Paths) -> miette::Result<Exit> {
     ))
 }
 
-fn list(paths: &Paths) -> miette::Result<Exit> {
-    for entry in existing_lock(paths)?.entries() {
+fn list(files: &Files) -> miette::Result<Exit> {
+    for entry in files.read_lock()?.entries() {
         output::print(&format!(
             "{} {} {} {} bytes, from {}\n",
             entry.name, entry.version, entry.digest, entry.size, entry.source
         ));
     }
     Ok(Exit::Success)
-}
-
-fn existing_lock(paths: &Paths) -> miette::Result<lock::Lock> {
-    let path = paths.lock_path();
-    lock::read(&path)?.ok_or_else(|| session::missing_lock_error(&path))
 }

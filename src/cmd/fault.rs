@@ -1,13 +1,13 @@
 //! `fmp fault`: causes a fault in a simulated cluster.
 
+use fmp::Cluster;
 use fmp_core::NodeName;
 use fmp_sim::World;
 use miette::{IntoDiagnostic as _, miette};
 
-use crate::{
-    cli::{Fault, FaultArgs, Paths},
-    exit::Exit,
-    session::Session,
+use super::{
+    Exit,
+    cli::{Fault, FaultArgs},
 };
 
 /// The types of units by which their full names end (systemd.unit(5)).
@@ -15,13 +15,12 @@ const UNIT_TYPES: [&str; 11] =
     ["service", "socket", "device", "mount", "automount", "swap", "target", "path", "timer", "slice", "scope"];
 
 /// `fmp fault`. Refuses a cluster with real machines.
-pub(crate) async fn run(paths: &Paths, args: &FaultArgs) -> miette::Result<Exit> {
-    let session = Session::open(paths)?;
-    let Some(world) = session.connections()?.world else {
+pub(crate) async fn run(cluster: &Cluster, args: &FaultArgs) -> miette::Result<Exit> {
+    let Some(world) = &cluster.connections()?.world else {
         return Err(miette!(
             help = "copy cluster.toml, and set `kind = \"sim\"` under [environment] in the copy",
             "faults can only be caused in a simulated cluster, and {} has real machines: nothing was changed",
-            session.spec.name
+            cluster.spec().name
         ));
     };
     let (node, fault) = (args.node.clone(), with_full_unit_name(args.what.clone()));

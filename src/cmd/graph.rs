@@ -2,15 +2,15 @@
 
 use std::fmt::Write as _;
 
+use fmp::Cluster;
 use fmp_core::{graph::Desired, role};
 use miette::miette;
 
-use crate::{cli::Paths, exit::Exit, output, session::Session};
+use super::{Exit, output};
 
 /// `fmp graph`.
-pub(crate) fn run(paths: &Paths) -> miette::Result<Exit> {
-    let session = Session::open(paths)?;
-    let desired = role::questions_graph(&session.spec, &session.lock).map_err(|error| miette!("{error}"))?;
+pub(crate) fn run(cluster: &Cluster) -> miette::Result<Exit> {
+    let desired = role::questions_graph(cluster.spec(), cluster.lock()).map_err(|error| miette!("{error}"))?;
     output::print(&dot(&desired));
     Ok(Exit::Success)
 }

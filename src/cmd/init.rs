@@ -6,12 +6,13 @@ use std::{
     path::Path,
 };
 
+use fmp::Files;
 use fmp_core::{KubeVersion, bundle::Lock};
 use miette::{IntoDiagnostic, WrapErr};
 
-use crate::{
-    cli::{InitArgs, Kind, Paths},
-    exit::Exit,
+use super::{
+    Exit,
+    cli::{InitArgs, Kind},
     output,
 };
 
@@ -30,11 +31,11 @@ const SCHEMA_NAME: &str = "cluster.schema.json";
 const SCHEMA_TITLE: &str = "\"title\": \"cluster.toml of FMP\"";
 
 /// `fmp init`. Refuses to overwrite an existing file.
-pub(crate) fn run(paths: &Paths, args: &InitArgs) -> miette::Result<Exit> {
+pub(crate) fn run(files: &Files, args: &InitArgs) -> miette::Result<Exit> {
     // The commands that need the lock report a damaged one.
-    let lock = fmp_bundle::lock::read(&paths.lock_path()).ok().flatten();
+    let lock = fmp_bundle::lock::read(&files.lock_path()).ok().flatten();
     let text = text(args, lock.as_ref().and_then(Lock::kubernetes));
-    let path = &paths.file;
+    let path = &files.file;
     let mut file = OpenOptions::new()
         .write(true)
         .create_new(true)

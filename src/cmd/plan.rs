@@ -1,70 +1,69 @@
 //! `fmp plan`: makes a plan and prints, saves or compares it.
 
-mod estimate;
+use std::io::IsTerminal as _;
 
-use std::{io::IsTerminal as _, path::Path};
-
+use fmp::{Cluster, plans};
 use fmp_core::{
     bundle::Lock,
     check,
     observed::Observed,
     renewal,
-    role::LowerError,
     spec::{Environment, SettingsVersion, Spec},
 };
 use fmp_plan::{
     Plan, codec,
-    plan::{FORMAT, FORMATS},
+    plan::FORMATS,
     render::{self, TextContext},
 };
-use miette::{IntoDiagnostic, WrapErr, miette};
 
-use crate::{
-    cli::{Format, Paths, PlanArgs},
-    exit::Exit,
+use super::{
+    Exit,
+    cli::{Format, PlanArgs},
     output,
-    session::{self, Session},
 };
 
 /// `fmp plan`.
-pub(crate) async fn run(paths: &Paths, args: &PlanArgs) -> miette::Result<Exit> {
-    let session = Session::open(paths)?;
-    let (observed, connections) = if let Some(path) = &args.observed {
-        (saved_observation(path)?, None)
+pub(crate) async fn run(cluster: &Cluster, args: &PlanArgs) -> miette::Result<Exit> {
+    let observed = if let Some(path) = &args.observed {
+        plans::read_observation(path)?
     } else {
-        session.check_credentials()?;
-        let connections = session.connections()?;
-        (super::observe(&session, &connections, super::question_set(args.deep)).await?, Some(connections))
+        cluster.check_credentials()?;
+        cluster.observe(super::question_set(args.deep)).await?
     };
-    let mut plan = make(&session, &observed)?;
+    let mut plan = cluster.plan(&observed)?;
     plan.format = args.format_version.unwrap_or(plan.format);
     if let Some(path) = &args.out {
         output::replace_file(path, Some(output::PRIVATE_MODE), |out| codec::write(&plan, out))?;
     }
     if let Some(path) = &args.check {
-        return compare_with_file(&session, &observed, &plan, path);
+        let difference = plans::compare_with_file(cluster, &observed, &plan, path)?;
+        let exit = if difference.is_some() { Exit::Changes } else { Exit::Success };
+        output::print(&difference.unwrap_or_else(|| format!("{} is up to date\n", path.display())));
+        return Ok(exit);
     }
     if args.format == Format::Text && args.format_version.is_some_and(|version| version != *FORMATS.end()) {
         output::pager::print(&render::text(&plan));
     } else {
-        print(&plan, args.format, || context(&session, &observed, &plan))?;
+        print(&plan, args.format, || plans::context(cluster, &observed, &plan))?;
     }
     if args.format == Format::Text && std::io::stdout().is_terminal() {
-        note_findings(&session, &observed);
-        if let Some(note) = renewal_note(&session.spec, &session.lock) {
+        note_findings(cluster.spec(), &observed);
+        if let Some(note) = renewal_note(cluster.spec(), cluster.lock()) {
             output::print_note(&note);
         }
     }
-    if let Some(connections) = &connections {
-        super::upgrade::check(&session, connections, &observed, &plan).await?;
+    if args.observed.is_none()
+        && let Some(obstacles) = fmp::upgrade::obstacles(cluster, &observed, &plan).await?
+    {
+        output::print_note(&obstacles.to_string());
     }
     Ok(plan.standing().into())
 }
 
 /// Notes what `fmp check` finds about the whole cluster, such as volumes that nothing creates. The plan itself succeeds without it, and
 /// then the pods don't start.
-fn note_findings(session: &Session, observed: &Observed) {
-    let findings = check::all(&session.spec, observed).into_iter();
+fn note_findings(spec: &Spec, observed: &Observed) {
+    let findings = check::all(spec, observed).into_iter();
     for finding in findings.filter(|finding| finding.subject == check::CLUSTER) {
         output::print_note(super::check::paragraph(&finding).trim_end());
     }
@@ -87,29 +86,10 @@ fn renewal_note(spec: &Spec, lock: &Lock) -> Option<String> {
     ))
 }
 
-/// Makes a plan from an observation.
-pub(crate) fn make(session: &Session, observed: &Observed) -> miette::Result<Plan> {
-    fmp::plan_with(&session.spec, &session.lock, observed, &session.unread(observed))
-        .map_err(|error| plan_error(&error))
-}
-
-/// The error for a bundle that lacks a program or an image, so that no plan can be made.
-pub(crate) fn plan_error(error: &LowerError) -> miette::Report {
-    miette!(help = error.remedy(), "the plan can't be made: {error}")
-}
-
 /// The text of a plan. A terminal gets the newest format, whose words are the plainest. A file or a pipe gets the plan's own
 /// format: such texts are committed and compared, so a new version of FMP must not change them.
 pub(crate) fn text(plan: &Plan) -> String {
     render::text_in(plan, if std::io::stdout().is_terminal() { *FORMATS.end() } else { plan.format })
-}
-
-/// What a person who reads the plan should know besides.
-pub(crate) fn context(session: &Session, observed: &Observed, plan: &Plan) -> TextContext {
-    TextContext {
-        times: estimate::times(session, observed, plan),
-        unused_consents: session.spec.consents.difference(&plan.consents).cloned().collect(),
-    }
 }
 
 /// Prints a plan in the given format. `context` is only asked for if a person reads the plan.
@@ -121,69 +101,9 @@ pub(crate) fn print(plan: &Plan, format: Format, context: impl FnOnce() -> TextC
         Format::Text => output::print(&render::text(plan)),
         Format::Markdown => output::print(&render::markdown(plan, &context())),
         Format::Dot => output::print(&render::dot(plan)),
-        Format::Json => output::print(&json(plan)?),
+        Format::Json => output::print(&plans::json(plan)?),
     }
     Ok(())
-}
-
-/// The complete plan as `--out` saves it.
-pub(crate) fn json(plan: &Plan) -> miette::Result<String> {
-    let mut json = Vec::new();
-    codec::write(plan, &mut json).into_diagnostic()?;
-    String::from_utf8(json).into_diagnostic()
-}
-
-/// Reads an observation that `fmp observe` has printed.
-pub(crate) fn saved_observation(path: &Path) -> miette::Result<Observed> {
-    let text = session::read(path)?;
-    serde_json::from_str(&text)
-        .into_diagnostic()
-        .wrap_err_with(|| format!("{} is not an observation as `fmp observe` prints it", path.display()))
-}
-
-/// Compares a plan with a committed text, and prints the difference.
-fn compare_with_file(session: &Session, observed: &Observed, plan: &Plan, path: &Path) -> miette::Result<Exit> {
-    // A text that was copied from a terminal has more than the plan.
-    let committed = without_trailing_space(&render::without_context(&session::read(path)?));
-    let format = render::format_of(&committed).unwrap_or_else(|| {
-        output::print_note(&format!("{} is not the text of a plan, as `fmp plan >FILE` writes it", path.display()));
-        FORMAT
-    });
-    let now = render::text_in(plan, format);
-    let is_committed = |text: &str| committed == without_trailing_space(text);
-    if is_committed(&now) {
-        output::print(&format!("{} is up to date\n", path.display()));
-        return Ok(Exit::Success);
-    }
-    // Earlier versions of FMP planned no snapshot of etcd before an upgrade or a change of members. Such a text still shows
-    // everything that changes in the cluster.
-    let before = fmp_plan::without_snapshot(plan);
-    if is_committed(&render::text_in(&before, format))
-        || format == FORMAT && is_committed(&text_of_earlier_versions(session, observed, &before)?)
-    {
-        output::print(&format!("{} is up to date\n", path.display()));
-        return Ok(Exit::Success);
-    }
-    let name = path.display().to_string();
-    let now = without_trailing_space(&now);
-    let difference = similar::TextDiff::from_lines(&committed, &now);
-    output::print(&difference.unified_diff().header(&name, "the plan now").to_string());
-    Ok(Exit::Changes)
-}
-
-/// A text without spaces at the ends of lines and without empty lines at its end. Editors and hooks of git add or remove them
-/// when a text is committed.
-fn without_trailing_space(text: &str) -> String {
-    text.trim_end().lines().flat_map(|line| [line.trim_end(), "\n"]).collect()
-}
-
-/// The plan's text as earlier versions of FMP wrote it, without reports about unread manifests and deleted workloads. If such a
-/// version would have made another plan, the result is the current text. `plan` has no snapshot of etcd.
-fn text_of_earlier_versions(session: &Session, observed: &Observed, plan: &Plan) -> miette::Result<String> {
-    let before = fmp::plan(&session.spec, &session.lock, observed).map_err(|error| plan_error(&error))?;
-    let before = fmp_plan::without_snapshot(&before);
-    let is_same = before.steps == plan.steps && before.waiting == plan.waiting;
-    Ok(if is_same { render::text_uncounted(&before) } else { render::text_in(plan, FORMAT) })
 }
 
 #[cfg(test)]
@@ -209,14 +129,5 @@ mod tests {
         says(SettingsVersion::V1, complete, "no `settings = 2`");
         assert_eq!(note(Environment::Ssh, SettingsVersion::V2, complete), None);
         assert_eq!(note(Environment::Sim, SettingsVersion::V2, lacking), None, "nothing is installed");
-    }
-
-    #[test]
-    fn hooks_of_git_do_not_change_what_is_compared() {
-        let text = "plan for fmp, format 1\n\n  | +a: \n  | \n0 changes\n";
-        for committed in [text.replace(" \n", "\n"), format!("{text}\n"), text.trim_end().to_owned()] {
-            assert_eq!(without_trailing_space(&committed), without_trailing_space(text), "{committed:?}");
-        }
-        assert_ne!(without_trailing_space(text), without_trailing_space(&text.replace("  |", "|")));
     }
 }

@@ -3,9 +3,9 @@
 use clap::CommandFactory as _;
 use miette::IntoDiagnostic as _;
 
-use crate::{
+use super::{
+    Exit,
     cli::{Cli, CompletionArgs, ManArgs},
-    exit::Exit,
     output,
 };
 

@@ -1,30 +1,29 @@
-//! `fmp show`: prints a saved plan, one of its steps, or a text that it writes. Also reads and checks saved plans for
-//! `fmp apply`.
+//! `fmp show`: prints a saved plan, one of its steps, or a text that it writes.
 
 use std::io::IsTerminal as _;
 
 use fmp_core::observed::Observed;
 use fmp_plan::{
-    Plan, codec, lint,
+    Plan, lint,
     render::{self, TextContext},
 };
-use miette::{WrapErr, miette};
+use miette::miette;
 
-use crate::{cli::ShowArgs, exit::Exit, output, session};
+use super::{Exit, cli::ShowArgs, output};
 
 /// `fmp show`.
 pub(crate) fn run(args: &ShowArgs) -> miette::Result<Exit> {
-    let plan = read(&args.plan)?;
+    let plan = fmp::plans::read(&args.plan)?;
     let Some(wanted) = &args.step else {
         super::plan::print(&plan, args.format, TextContext::default)?;
-        return Ok(if is_invalid(&plan) { Exit::Error } else { Exit::Success });
+        return Ok(Exit::success_if(!is_invalid(&plan)));
     };
     let text = render::written_text(&plan, wanted);
     if let Some(step) = plan.steps.iter().find(|step| step.id.as_str() == wanted) {
         let manifest = text.map(|text| format!("\n{text}"));
         output::pager::print(&(render::step(step) + &printable(&manifest.unwrap_or_default())));
     } else if let Some(text) = text {
-        let observed = args.observed.as_deref().map(super::plan::saved_observation).transpose()?;
+        let observed = args.observed.as_deref().map(fmp::plans::read_observation).transpose()?;
         let difference = observed.and_then(|observed| difference(&observed, wanted, text));
         output::pager::print(&printable(&difference.unwrap_or_else(|| text.to_owned())));
     } else {
@@ -59,14 +58,6 @@ pub(super) fn printable(text: &str) -> String {
     text.chars().map(escaped).collect()
 }
 
-/// Reads a saved plan.
-pub(crate) fn read(path: &std::path::Path) -> miette::Result<Plan> {
-    let text = session::read(path)?;
-    codec::read(&text)
-        .map_err(|error| miette::Report::msg(error_with_causes(&error)))
-        .wrap_err_with(|| format!("{} can't be used", path.display()))
-}
-
 /// Whether a plan breaks rules that every plan of fmp keeps. Prints these rules.
 pub(crate) fn is_invalid(plan: &Plan) -> bool {
     let findings = lint::lint(plan);
@@ -77,9 +68,4 @@ pub(crate) fn is_invalid(plan: &Plan) -> bool {
     findings.iter().for_each(|finding| output::print_note(&format!("  {finding}")));
     output::print_note("make a new plan with `fmp plan --out`");
     true
-}
-
-/// An error and its causes on one line.
-fn error_with_causes(error: &dyn std::error::Error) -> String {
-    std::iter::successors(Some(error), |error| error.source()).map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }

@@ -1,0 +1,138 @@
+//! What `fmp apply` does for a [`Cluster`]: the checks before a person confirms the plan, and the run after that.
+
+use std::fmt;
+
+use fmp_core::{Finding, observed::Observed};
+use fmp_exec::run::earlier::still_running;
+use fmp_plan::{Plan, Standing};
+
+use super::{ApplyError, Approval, Event, Options, Report, RunEnd, saved::plan_to_carry_out};
+use crate::{
+    Cluster, Connections, Result,
+    cluster::checkout,
+    history::record,
+    observe::QuestionSet,
+    upgrade::{self, Obstacles},
+};
+
+/// Why a plan is not carried out. Nothing was changed.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum Refusal {
+    /// New hosts do not meet their requirements, so an installation would fail half-way.
+    Unfit(Vec<Finding>),
+    /// The saved plan does not fit the files or the hosts any more, for these reasons.
+    OutOfDate(Vec<String>),
+    /// The plan begins an upgrade that would stop half-way.
+    Upgrade(Obstacles),
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unfit(findings) => ApplyError::Unfit(findings.clone()).fmt(f),
+            Self::OutOfDate(reasons) => {
+                writeln!(f, "the plan is out of date: nothing was changed")?;
+                reasons.iter().try_for_each(|reason| writeln!(f, "  {reason}"))?;
+                write!(f, "make a new plan with `fmp plan --out`")
+            }
+            Self::Upgrade(obstacles) => write!(f, "{obstacles}\nnothing was changed"),
+        }
+    }
+}
+
+impl std::error::Error for Refusal {}
+
+/// A plan that has passed all checks.
+#[derive(Debug)]
+pub struct Prepared<'a> {
+    cluster: &'a Cluster,
+    connections: &'a Connections,
+    observed: Observed,
+    plan: Plan,
+    /// Whether the run must end after this plan, because the plan was saved or the next one may begin a blocked upgrade.
+    only_this_plan: bool,
+}
+
+/// Observes the cluster, and makes a plan or checks the `saved` one. Changes nothing.
+///
+/// # Errors
+/// The credentials can't be read, or no plan can be made.
+pub async fn prepare(cluster: &Cluster, saved: Option<Plan>) -> Result<Result<Prepared<'_>, Refusal>> {
+    cluster.check_credentials()?;
+    let observed = cluster.observe(QuestionSet::Requirements).await?;
+    let unfit = super::unfit(&cluster.spec, &observed);
+    if !unfit.is_empty() {
+        return Ok(Err(Refusal::Unfit(unfit)));
+    }
+    for (node, command) in still_running(&observed) {
+        cluster.note(&format!("waiting for {command} on {node}, which another run of fmp started"));
+    }
+    let mut only_this_plan = saved.is_some();
+    let mut plan = cluster.plan(&observed)?;
+    if let Some(saved) = saved {
+        plan = match plan_to_carry_out(cluster, saved, plan, &observed) {
+            Ok(plan) => plan,
+            Err(reasons) => return Ok(Err(Refusal::OutOfDate(reasons))),
+        };
+    }
+    if plan.standing() == Standing::Steps
+        && let Some(obstacles) = upgrade::obstacles(cluster, &observed, &plan).await?
+    {
+        if obstacles.stop_this_plan {
+            return Ok(Err(Refusal::Upgrade(obstacles)));
+        }
+        cluster.note(&obstacles.to_string());
+        only_this_plan = true;
+    }
+    Ok(Ok(Prepared { cluster, connections: cluster.connections()?, observed, plan, only_this_plan }))
+}
+
+impl Prepared<'_> {
+    /// The plan that [`carry_out`](Self::carry_out) begins with.
+    pub const fn plan(&self) -> &Plan {
+        &self.plan
+    }
+
+    /// The observation from which the plan was made.
+    pub const fn observed(&self) -> &Observed {
+        &self.observed
+    }
+
+    /// Carries out the plan, and the following plans as far as `options.approval` allows. Then records in the cluster which
+    /// `cluster.toml` was applied. The options `first`, `unread` and `newer_files` are replaced by those of the cluster.
+    ///
+    /// # Errors
+    /// Fails like [`apply`](super::apply()).
+    pub async fn carry_out(self, options: Options<'_>) -> Result<Report, ApplyError> {
+        let Self { cluster, connections, observed, plan, only_this_plan } = self;
+        if plan.standing() == Standing::InSync {
+            record::in_sync(cluster, observed).await;
+            return Ok(Report { end: RunEnd::Planned(Standing::InSync), plan, last: None });
+        }
+        // If this fails, opening the journal fails too, and that error is reported.
+        _ = options.journal.as_ref().and_then(|path| path.parent()).map(std::fs::create_dir_all);
+        let (mut events, mut last_observed) = (options.events, None);
+        let options = Options {
+            first: Some((observed, plan)),
+            approval: if only_this_plan { Approval::FirstPlan } else { options.approval },
+            // `prepare` has made a plan, so the manifests were read.
+            unread: cluster.unread_files().unwrap_or_default(),
+            newer_files: Box::new(|observed| checkout::lacks_applied_commit(cluster.folder(), observed)),
+            // A simulated cluster does not change while the program waits.
+            waits_for_api: options.waits_for_api && connections.world.is_none(),
+            events: Box::new(|event| {
+                if let Event::Finished(observed) = event {
+                    last_observed = Some((*observed).clone());
+                }
+                events(event);
+            }),
+            ..options
+        };
+        let report = super::apply(&cluster.spec, &cluster.lock, &connections.providers, options).await?;
+        if let Some(observed) = last_observed {
+            record::after_run(cluster, &report, observed).await;
+        }
+        Ok(report)
+    }
+}

@@ -1,0 +1,56 @@
+//! Compares each host with the requirement profile.
+
+use std::collections::BTreeMap;
+
+use fmp_core::{Finding, NodeName, Severity, observed::Fact};
+
+use crate::{Cluster, Result, apply::try_out, observe::QuestionSet};
+
+/// The result of [`check`].
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Checked {
+    /// The nodes whose hosts were checked.
+    pub checked: Vec<NodeName>,
+    /// The nodes whose machines do not exist yet.
+    pub absent: Vec<NodeName>,
+    /// The nodes whose hosts do not answer, each with the error.
+    pub silent: BTreeMap<NodeName, String>,
+    /// The unmet requirements.
+    pub findings: Vec<Finding>,
+}
+
+impl Checked {
+    /// The number of errors. A host that does not answer is one.
+    pub fn errors(&self) -> usize {
+        self.count(Severity::Error) + self.silent.len()
+    }
+
+    /// The number of warnings.
+    pub fn warnings(&self) -> usize {
+        self.count(Severity::Warning)
+    }
+
+    fn count(&self, severity: Severity) -> usize {
+        self.findings.iter().filter(|finding| finding.severity == severity).count()
+    }
+}
+
+/// Checks whether the hosts meet their requirements. New hosts also try out their ports; nothing of that stays on them.
+///
+/// # Errors
+/// The cluster can't be observed.
+pub async fn check(cluster: &Cluster) -> Result<Checked> {
+    let observed = cluster.observe(QuestionSet::Requirements).await?;
+    let mut result = Checked { findings: fmp_core::check::all(&cluster.spec, &observed), ..Checked::default() };
+    result.findings.extend(try_out(&cluster.spec, &observed, &cluster.connections()?.providers).await);
+    // Nodes that leave the cluster need not meet any requirement.
+    for (node, host) in observed.hosts.into_iter().filter(|(node, _)| cluster.spec.nodes.contains_key(node)) {
+        match host {
+            Fact::Known(_) => result.checked.push(node),
+            Fact::Absent => result.absent.push(node),
+            Fact::Unknown(why) => _ = result.silent.insert(node, why),
+        }
+    }
+    Ok(result)
+}

@@ -1,0 +1,130 @@
+//! Where the files of a cluster are on this computer, and how they are read.
+
+use std::path::{Path, PathBuf};
+
+use fmp_bundle::Store;
+use fmp_core::{
+    bundle::Lock,
+    manifest::Unread,
+    profile::Profiles,
+    spec::{self, Environment, Spec},
+};
+use miette::{IntoDiagnostic as _, WrapErr as _, miette};
+
+use super::{manifests, referenced_files, simulated_lock, text::read};
+use crate::Result;
+
+/// The paths of a cluster's files. The path of `cluster.toml` converts into them.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Files {
+    /// The path of `cluster.toml`.
+    pub file: PathBuf,
+    /// The path of the bundle's lock. The default is `bundle.lock` in the folder of `cluster.toml`.
+    pub lock: Option<PathBuf>,
+    /// The folder with the bundle's programs and images. The default is `fmp/store` in the user's cache folder.
+    pub store: Option<PathBuf>,
+}
+
+impl<P: AsRef<Path>> From<P> for Files {
+    fn from(file: P) -> Self {
+        Self { file: file.as_ref().to_owned(), lock: None, store: None }
+    }
+}
+
+/// The content of `cluster.toml`.
+pub(crate) struct Content {
+    pub(crate) spec: Spec,
+    pub(super) text: String,
+    /// Files in folders of manifests that could not be read. `None` if the folders were not read at all.
+    pub(super) unread: Option<Unread>,
+}
+
+impl Files {
+    /// The folder of `cluster.toml`. Paths in that file are relative to it.
+    pub(super) fn folder(&self) -> &Path {
+        self.file.parent().unwrap_or(Path::new(""))
+    }
+
+    /// The path of the bundle's lock.
+    pub fn lock_path(&self) -> PathBuf {
+        self.lock.clone().unwrap_or_else(|| self.file.with_file_name("bundle.lock"))
+    }
+
+    /// Reads `cluster.toml` and all files that it names.
+    ///
+    /// # Errors
+    /// A file can't be read or has mistakes. The error lists all mistakes in `cluster.toml`.
+    pub fn read_spec(&self) -> Result<Spec> {
+        Ok(self.read_all()?.spec)
+    }
+
+    /// Reads the bundle's lock.
+    ///
+    /// # Errors
+    /// The lock is missing or damaged.
+    pub fn read_lock(&self) -> Result<Lock> {
+        let path = self.lock_path();
+        let help = "run `fmp bundle build`, which writes it, or name another file with `--lock`";
+        let lock = fmp_bundle::lock::read(&path).map_err(miette::Report::new)?;
+        Ok(lock.ok_or_else(|| miette!(help = help, "there is no bundle lock at {}", path.display()))?)
+    }
+
+    /// Opens the store.
+    ///
+    /// # Errors
+    /// The folder can't be created, or there is no home directory for the default folder.
+    pub fn open_store(&self) -> Result<Store> {
+        let path = self.store.clone().or_else(default_store).ok_or_else(|| {
+            miette!(help = "name a folder with `--store`", "there is no home directory in which to keep the bundle")
+        })?;
+        Ok(Store::open(path).into_diagnostic()?)
+    }
+
+    /// The lock for a cluster. A simulated cluster needs no file.
+    pub(super) fn lock_for(&self, spec: &Spec) -> Result<Lock> {
+        if spec.environment == Environment::Sim && self.lock.is_none() && !self.lock_path().exists() {
+            return Ok(simulated_lock::of(spec)?);
+        }
+        self.read_lock()
+    }
+
+    pub(super) fn read_all(&self) -> miette::Result<Content> {
+        let (name, text, profiles) = self.read_cluster_file()?;
+        let mut beside = referenced_files::read_platform_files(self.folder(), &text)?;
+        let (manifests, unread) = manifests::read_all(self.folder(), &text)?;
+        beside.manifests = manifests;
+        let spec = spec::parse_with(&name, &text, &profiles, &beside)?;
+        if let Some(tls) = spec.platform.as_ref().and_then(|platform| platform.tls.as_ref()) {
+            referenced_files::check_key_pair(self.folder(), tls)?;
+        }
+        Ok(Content { spec, text, unread: Some(unread) })
+    }
+
+    /// Reads `cluster.toml` without the files of the platform and of manifests, which may be missing.
+    pub(crate) fn read_machines(&self) -> miette::Result<Content> {
+        let (name, text, profiles) = self.read_cluster_file()?;
+        Ok(Content { spec: spec::parse_machines(&name, &text, &profiles)?, text, unread: None })
+    }
+
+    /// Returns the name and the text of `cluster.toml`, and the profiles that it can choose from.
+    fn read_cluster_file(&self) -> miette::Result<(String, String, Profiles)> {
+        let name = self.file.display().to_string();
+        let text = read(&self.file).wrap_err_with(|| {
+            let advice = "; write a new one with `fmp init`, or name another file with `--file`";
+            format!("{name} can't be read{}", if self.file.exists() { "" } else { advice })
+        })?;
+        let mut profiles = Profiles::shipped();
+        if let Some(path) = spec::profile_path(&text) {
+            let profile =
+                read(&self.folder().join(&path)).wrap_err_with(|| format!("the profile {path} can't be read"))?;
+            profiles = profiles.with(&path, &profile);
+        }
+        Ok((name, text, profiles))
+    }
+}
+
+fn default_store() -> Option<PathBuf> {
+    let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
+    cache.or_else(|| Some(std::env::home_dir()?.join(".cache"))).map(|cache| cache.join("fmp/store"))
+}

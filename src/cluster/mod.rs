@@ -1,0 +1,242 @@
+//! A cluster as its files describe it, with connections to its hosts. Most functions of this library take a [`Cluster`].
+
+pub(crate) mod checkout;
+mod connections;
+mod files;
+mod manifests;
+mod referenced_files;
+mod simulated_lock;
+pub(crate) mod text;
+
+use std::{
+    fmt,
+    path::{Path, PathBuf},
+    sync::OnceLock,
+};
+
+pub use connections::Connections;
+use files::Content;
+pub use files::Files;
+use fmp_bundle::Store;
+use fmp_core::{
+    bundle::Lock,
+    credentials::Credentials,
+    manifest::Unread,
+    observed::Observed,
+    spec::{Environment, Spec},
+};
+use fmp_exec::{Context, ExtraQuestions, Questions};
+use fmp_plan::Plan;
+use miette::miette;
+
+use crate::{
+    Result,
+    apply::ApplyError,
+    observe::{self, QuestionSet},
+};
+
+/// A line for people, which a function reports while it works. The wording may change in any release.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Message<'a> {
+    /// What was done, or is done now. The `fmp` program prints it to standard output.
+    Progress(&'a str),
+    /// A warning, or other information besides the result. The `fmp` program prints it to standard error.
+    Note(&'a str),
+}
+
+/// A cluster and everything that belongs to it on this computer. The files are read once, when the cluster is opened.
+pub struct Cluster {
+    pub(crate) files: Files,
+    pub(crate) spec: Spec,
+    /// The text of `cluster.toml`.
+    pub(crate) text: String,
+    /// Files in folders of manifests that could not be read. `None` if the folders were not read at all.
+    unread: Option<Unread>,
+    pub(crate) lock: Lock,
+    pub(crate) store: Store,
+    /// The credentials for the registry, if `cluster.toml` names some; or why they can't be read.
+    credentials: Option<Result<Credentials, String>>,
+    /// The same for the keys of the storage for backups.
+    storage_keys: Option<Result<Credentials, String>>,
+    connections: OnceLock<Connections>,
+    listener: Box<dyn Fn(Message<'_>) + Send + Sync>,
+}
+
+impl Cluster {
+    /// Reads `cluster.toml`, all files that it names, and the bundle's lock. No host is contacted yet.
+    ///
+    /// # Errors
+    /// A file can't be read or has mistakes. The error lists all mistakes in `cluster.toml`.
+    pub fn open(files: impl Into<Files>) -> Result<Self> {
+        let files = files.into();
+        Self::new(files.read_all()?, files)
+    }
+
+    /// Like [`open`](Self::open), but does not read manifests and the files of the platform, so these may be missing. That is enough
+    /// for the status, the history and new backups. Functions that need a plan refuse such a cluster.
+    ///
+    /// # Errors
+    /// `cluster.toml` or the lock can't be read or has mistakes.
+    pub fn open_machines(files: impl Into<Files>) -> Result<Self> {
+        let files = files.into();
+        Self::new(files.read_machines()?, files)
+    }
+
+    fn new(Content { spec, text, unread }: Content, files: Files) -> Result<Self> {
+        let lock = files.lock_for(&spec)?;
+        let (credentials, storage_keys) = match spec.environment {
+            Environment::Sim => (None, None),
+            Environment::Local | Environment::Ssh => (
+                referenced_files::read_credentials(files.folder(), &spec).transpose(),
+                referenced_files::read_storage_keys(files.folder(), &spec).transpose(),
+            ),
+        };
+        let (store, connections, listener) = (files.open_store()?, OnceLock::new(), Box::new(|_: Message<'_>| {}));
+        Ok(Self { files, spec, text, unread, lock, store, credentials, storage_keys, connections, listener })
+    }
+
+    /// Calls `listener` for each message. Without a listener, messages are dropped.
+    #[must_use]
+    pub fn on_message(self, listener: impl Fn(Message<'_>) + Send + Sync + 'static) -> Self {
+        Self { listener: Box::new(listener), ..self }
+    }
+
+    /// The content of `cluster.toml`.
+    pub const fn spec(&self) -> &Spec {
+        &self.spec
+    }
+
+    /// The bundle's lock.
+    pub const fn lock(&self) -> &Lock {
+        &self.lock
+    }
+
+    /// The connections to all hosts.
+    ///
+    /// # Errors
+    /// The SSH settings of a node can't be used.
+    pub fn connections(&self) -> Result<&Connections> {
+        if let Some(connections) = self.connections.get() {
+            return Ok(connections);
+        }
+        let connections = self.connect()?;
+        Ok(self.connections.get_or_init(|| connections))
+    }
+
+    /// Asks all hosts for their state. The facts about a host that does not answer are unknown.
+    ///
+    /// # Errors
+    /// The bundle lacks a program or an image that the cluster needs, or the SSH settings of a node can't be used.
+    pub async fn observe(&self, set: QuestionSet) -> Result<Observed> {
+        let providers = &self.connections()?.providers;
+        let mut questions = self.questions()?;
+        match set {
+            QuestionSet::Plan => {}
+            QuestionSet::Deep => questions.deep = true,
+            QuestionSet::Workloads => questions.besides = ExtraQuestions::Workloads,
+            QuestionSet::Requirements => observe::add_requirements(&mut questions, &self.spec),
+            QuestionSet::Health => {
+                observe::add_requirements(&mut questions, &self.spec);
+                observe::add_health(&mut questions, &self.spec);
+            }
+        }
+        Ok(observe::observe(providers, &Context::default(), &questions).await)
+    }
+
+    /// Makes the plan for an observation. It deletes no object whose manifest may be in an unread file, or in a git commit that was
+    /// applied and is missing in this checkout.
+    ///
+    /// # Errors
+    /// The bundle lacks a program or an image that the cluster needs, or the cluster was opened without its manifests.
+    pub fn plan(&self, observed: &Observed) -> Result<Plan> {
+        Ok(crate::plan_with(&self.spec, &self.lock, observed, &self.unread(observed)?).map_err(ApplyError::Plan)?)
+    }
+
+    /// The file in which `fmp apply` records the events of its last run. `None` without a home directory.
+    pub fn journal_path(&self) -> Option<PathBuf> {
+        let state = std::env::var_os("XDG_STATE_HOME").map(PathBuf::from);
+        let state = state.or_else(|| Some(std::env::home_dir()?.join(".local/state")))?;
+        Some(state.join("fmp").join(&self.spec.name).join("journal.jsonl"))
+    }
+
+    /// Checks that the credentials for the registry and for the storage of backups can be read. Files on the nodes depend on them.
+    ///
+    /// # Errors
+    /// A file with credentials is missing or has mistakes.
+    pub fn check_credentials(&self) -> Result<()> {
+        if self.storage_keys.is_some() {
+            self.storage_keys()?;
+        }
+        let help = "create the file with `podman login --authfile FILE REGISTRY`, or with `docker login REGISTRY`, which \
+                    writes ~/.docker/config.json";
+        match &self.credentials {
+            None | Some(Ok(_)) => Ok(()),
+            Some(Err(why)) => Err(miette!(help = help, "{why}").into()),
+        }
+    }
+
+    /// The keys of the storage for backups.
+    pub(crate) fn storage_keys(&self) -> miette::Result<&Credentials> {
+        let help =
+            "write `aws_access_key_id = …` and `aws_secret_access_key = …` into the file, as `aws configure` does";
+        match &self.storage_keys {
+            Some(Ok(keys)) => Ok(keys),
+            Some(Err(why)) => Err(miette!(help = help, "{why}")),
+            None => Err(miette!(
+                help = "docs/BACKUP.md shows how to add it",
+                "cluster.toml has no section [backup.storage]"
+            )),
+        }
+    }
+
+    /// The connections, for work that runs programs on hosts. A simulated cluster is refused.
+    pub(crate) fn real_hosts(&self) -> Result<&Connections> {
+        let connections = self.connections()?;
+        if connections.world.is_some() {
+            let help = "use `fmp status` or `fmp observe` to see its state";
+            return Err(miette!(help = help, "this cluster is simulated, so no program can run on its hosts").into());
+        }
+        Ok(connections)
+    }
+
+    pub(crate) fn questions(&self) -> Result<Questions> {
+        Ok(observe::questions(&self.spec, &self.lock).map_err(ApplyError::Questions)?)
+    }
+
+    /// Files in folders of manifests that could not be read.
+    pub(crate) fn unread_files(&self) -> Result<Unread> {
+        let help = "open it with `Cluster::open`";
+        let missing = || {
+            miette!(help = help, "the cluster was opened without its manifests, so a plan would delete their objects")
+        };
+        Ok(self.unread.clone().ok_or_else(missing)?)
+    }
+
+    /// Everything that may define objects which the plan would otherwise delete.
+    pub(crate) fn unread(&self, observed: &Observed) -> Result<Unread> {
+        let unread = self.unread_files()?;
+        Ok(match checkout::lacks_applied_commit(self.folder(), observed) {
+            Some(until) => unread.until_newer(until),
+            None => unread,
+        })
+    }
+
+    /// The folder of `cluster.toml`.
+    pub(crate) fn folder(&self) -> &Path {
+        self.files.folder()
+    }
+
+    pub(crate) fn progress(&self, line: &str) {
+        (self.listener)(Message::Progress(line));
+    }
+
+    pub(crate) fn note(&self, line: &str) {
+        (self.listener)(Message::Note(line));
+    }
+}
+
+impl fmt::Debug for Cluster {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Cluster").field("name", &self.spec.name).field("files", &self.files).finish_non_exhaustive()
+    }
+}

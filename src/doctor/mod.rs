@@ -1,0 +1,80 @@
+//! Finds the problems of a cluster, with their causes and fixes.
+
+mod archive;
+mod journals;
+mod outdated;
+
+use std::fmt;
+
+pub use archive::SupportArchive;
+use fmp_core::{Severity, observed::Observed};
+pub use fmp_plan::doctor::{Fix, Kind, Problem};
+use fmp_plan::{Plan, StepId, doctor::diagnose};
+
+use crate::{Cluster, Result, observe::QuestionSet};
+
+/// How many steps of a fix are named. The plan shows all of them.
+const MAX_NAMED_STEPS: usize = 3;
+
+/// The result of [`doctor`]. Its text has a paragraph for each problem.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Diagnosis {
+    /// The problems, errors first.
+    pub problems: Vec<Problem>,
+    /// Known faults that the cluster keeps until it gets newer settings or a newer bundle, each with its fix.
+    pub outdated: Vec<&'static str>,
+    /// The observation in which the problems were found.
+    pub observed: Observed,
+    /// The plan for this observation.
+    pub plan: Plan,
+}
+
+/// Observes a cluster and returns its problems. Changes nothing on any host.
+///
+/// # Errors
+/// The cluster can't be observed, or no plan can be made.
+pub async fn doctor(cluster: &Cluster) -> Result<Diagnosis> {
+    let observed = cluster.observe(QuestionSet::Health).await?;
+    let plan = cluster.plan(&observed)?;
+    let problems = diagnose(&cluster.spec, &observed, &plan);
+    Ok(Diagnosis { problems, outdated: outdated::notes(&cluster.spec, &cluster.lock).collect(), observed, plan })
+}
+
+impl Diagnosis {
+    /// The number of problems that are errors.
+    pub fn errors(&self) -> usize {
+        self.problems.iter().filter(|problem| problem.severity == Severity::Error).count()
+    }
+}
+
+impl fmt::Display for Diagnosis {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.problems.is_empty() {
+            return writeln!(f, "no problems found");
+        }
+        for Problem { subject, kind, severity, what, evidence, cause, fix } in &self.problems {
+            let word = match severity {
+                Severity::Error => "error",
+                Severity::Warning => "warning",
+            };
+            writeln!(f, "{subject}: {word}: {}: {what}", kind.as_str())?;
+            evidence.iter().try_for_each(|line| writeln!(f, "  seen: {line}"))?;
+            writeln!(f, "  likely cause: {cause}\n  fix: {}", text_of_fix(fix))?;
+        }
+        writeln!(f, "{} errors, {} warnings", self.errors(), self.problems.len() - self.errors())
+    }
+}
+
+pub(crate) fn text_of_fix(fix: &Fix) -> String {
+    match fix {
+        Fix::Apply(steps) => {
+            let named: Vec<&str> = steps.iter().take(MAX_NAMED_STEPS).map(StepId::as_str).collect();
+            let more = steps.len().saturating_sub(MAX_NAMED_STEPS);
+            let more = if more == 0 { String::new() } else { format!(" and {more} more") };
+            format!("`fmp apply` fixes it: {}{more}", named.join(", "))
+        }
+        Fix::Waits(until) => format!("`fmp apply` fixes it as soon as {until}"),
+        Fix::Hand(what) => what.clone(),
+    }
+}

@@ -1,0 +1,66 @@
+//! Compares a plan with the text of a plan that was committed for review.
+
+use std::path::Path;
+
+use fmp_core::observed::Observed;
+use fmp_plan::{Plan, plan::FORMAT, render};
+
+use crate::{Cluster, Result, apply::ApplyError, cluster::text::read};
+
+/// Compares a plan with the committed text in the file `path`. Returns the difference as a unified diff, or `None` if the text is
+/// up to date.
+///
+/// # Errors
+/// The file can't be read.
+pub fn compare_with_file(cluster: &Cluster, observed: &Observed, plan: &Plan, path: &Path) -> Result<Option<String>> {
+    // A text that was copied from a terminal has more than the plan.
+    let committed = without_trailing_space(&render::without_context(&read(path)?));
+    let format = render::format_of(&committed).unwrap_or_else(|| {
+        cluster.note(&format!("{} is not the text of a plan, as `fmp plan >FILE` writes it", path.display()));
+        FORMAT
+    });
+    let now = without_trailing_space(&render::text_in(plan, format));
+    if committed == now {
+        return Ok(None);
+    }
+    // Earlier versions of FMP planned no snapshot of etcd before an upgrade or a change of members. Such a text still shows
+    // everything that changes in the cluster.
+    let before = fmp_plan::without_snapshot(plan);
+    let is_committed = |text: &str| committed == without_trailing_space(text);
+    if is_committed(&render::text_in(&before, format))
+        || format == FORMAT && is_committed(&text_of_earlier_versions(cluster, observed, &before)?)
+    {
+        return Ok(None);
+    }
+    let difference = similar::TextDiff::from_lines(&committed, &now);
+    Ok(Some(difference.unified_diff().header(&path.display().to_string(), "the plan now").to_string()))
+}
+
+/// A text without spaces at the ends of lines and without empty lines at its end. Editors and hooks of git add or remove them
+/// when a text is committed.
+fn without_trailing_space(text: &str) -> String {
+    text.trim_end().lines().flat_map(|line| [line.trim_end(), "\n"]).collect()
+}
+
+/// The plan's text as earlier versions of FMP wrote it, without reports about unread manifests and deleted workloads. If such a
+/// version would have made another plan, the result is the current text. `plan` has no snapshot of etcd.
+fn text_of_earlier_versions(cluster: &Cluster, observed: &Observed, plan: &Plan) -> Result<String> {
+    let before = crate::plan(&cluster.spec, &cluster.lock, observed).map_err(ApplyError::Plan)?;
+    let before = fmp_plan::without_snapshot(&before);
+    let is_same = before.steps == plan.steps && before.waiting == plan.waiting;
+    Ok(if is_same { render::text_uncounted(&before) } else { render::text_in(plan, FORMAT) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hooks_of_git_do_not_change_what_is_compared() {
+        let text = "plan for fmp, format 1\n\n  | +a: \n  | \n0 changes\n";
+        for committed in [text.replace(" \n", "\n"), format!("{text}\n"), text.trim_end().to_owned()] {
+            assert_eq!(without_trailing_space(&committed), without_trailing_space(text), "{committed:?}");
+        }
+        assert_ne!(without_trailing_space(text), without_trailing_space(&text.replace("  |", "|")));
+    }
+}

@@ -1,0 +1,55 @@
+//! Plans and observations in files, and what a reviewer of a plan needs besides.
+
+mod committed;
+mod estimate;
+
+use std::path::Path;
+
+pub use committed::compare_with_file;
+use fmp_core::observed::Observed;
+use fmp_plan::{Plan, codec, render::TextContext};
+use miette::{IntoDiagnostic as _, WrapErr as _};
+
+use crate::{Cluster, Result, cluster::text};
+
+/// Reads a saved plan.
+///
+/// # Errors
+/// The file can't be read, was changed after it was saved, or has an unknown format.
+pub fn read(path: &Path) -> Result<Plan> {
+    let plan = codec::read(&text::read(path)?).map_err(|error| miette::Report::msg(error_with_causes(&error)));
+    Ok(plan.wrap_err_with(|| format!("{} can't be used", path.display()))?)
+}
+
+/// Reads an observation that `fmp observe` has printed.
+///
+/// # Errors
+/// The file can't be read or is no observation.
+pub fn read_observation(path: &Path) -> Result<Observed> {
+    let observed = serde_json::from_str(&text::read(path)?).into_diagnostic();
+    Ok(observed.wrap_err_with(|| format!("{} is not an observation as `fmp observe` prints it", path.display()))?)
+}
+
+/// The complete plan as `fmp plan --out` saves it.
+///
+/// # Errors
+/// The plan can't be written as JSON.
+pub fn json(plan: &Plan) -> Result<String> {
+    let mut json = Vec::new();
+    codec::write(plan, &mut json).into_diagnostic()?;
+    Ok(String::from_utf8(json).into_diagnostic()?)
+}
+
+/// What a reader should know besides the plan: how long it takes, and which consents it does not need. Blocks for up to three
+/// seconds, because the time is estimated by a simulation.
+pub fn context(cluster: &Cluster, observed: &Observed, plan: &Plan) -> TextContext {
+    TextContext {
+        times: estimate::times(cluster, observed, plan),
+        unused_consents: cluster.spec.consents.difference(&plan.consents).cloned().collect(),
+    }
+}
+
+/// An error and its causes on one line.
+fn error_with_causes(error: &dyn std::error::Error) -> String {
+    std::iter::successors(Some(error), |error| error.source()).map(ToString::to_string).collect::<Vec<_>>().join(": ")
+}

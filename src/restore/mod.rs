@@ -1,0 +1,215 @@
+//! Gives the mains of a cluster the content of a backup, after all of them have lost the data of etcd.
+//!
+//! Afterwards the mains look like those of a cluster that was switched off. So `fmp apply` does the rest, with all its safety rules:
+//! it installs what is missing, and starts etcd with the restored data.
+
+mod obstacles;
+
+use std::{collections::BTreeMap, fmt, path::Path};
+
+use fmp_core::{
+    NodeName,
+    backup::SNAPSHOT,
+    observed::{Fact, Observed},
+};
+use fmp_exec::{Applied, Context, Failure, run::earlier};
+use fmp_plan::{Action, Plan, Standing, Step, step::Subject};
+use fmp_providers::{
+    driver::lease::Lease,
+    hosts::{EtcdOrigin, Restore},
+};
+use miette::{IntoDiagnostic as _, WrapErr as _, miette};
+
+use crate::{
+    Cluster, Connections, Result,
+    apply::lease_of,
+    backup::{self, OpenBackup},
+    observe::QuestionSet,
+};
+
+/// The advice after an interrupted restore.
+const REPEAT: &str = "solve the problem, then run the same command again: it continues the restore";
+
+/// The advice where a host has something that a restore does not replace.
+const KEPT: &str = "a restore replaces nothing that has been in use: start the cluster with `fmp apply`; or stop etcd and move what was \
+                    found away on this host, then run the same command again";
+
+/// Why a backup was not restored.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum Refusal {
+    /// The hosts have data that a restore must not replace, or don't answer. One sentence for each obstacle, with its fix.
+    Obstacles(Vec<String>),
+    /// After the restore this plan would be blocked, so the cluster could not be started.
+    Blocked(Box<Plan>),
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Obstacles(obstacles) => write!(f, "{}\nnothing was restored", obstacles.join("\n")),
+            Self::Blocked(_) => write!(f, "`fmp apply` could not continue after the restore, so nothing was restored"),
+        }
+    }
+}
+
+impl std::error::Error for Refusal {}
+
+/// Decrypts the backup in `file` with the key in the file `identity`. `storage:NAME` and `storage:latest` name a backup in the
+/// bucket. Without an `identity`, the file is a snapshot of etcd, and the keys of the cluster are read from a main.
+///
+/// # Errors
+/// The key does not fit; or the backup is damaged, incomplete, or that of another cluster.
+pub async fn open(cluster: &Cluster, file: &Path, identity: Option<&Path>) -> Result<OpenBackup> {
+    cluster.check_credentials()?;
+    let connections = cluster.real_hosts()?;
+    let file = backup::found(cluster, file).await?;
+    Ok(match identity {
+        Some(identity) => OpenBackup::open(cluster, &file.path(), identity).await?,
+        None => OpenBackup::of_snapshot(cluster, connections, &file.path()).await?,
+    })
+}
+
+/// Checks whether the hosts allow a restore now, and changes nothing. Use it before you ask a person for a confirmation.
+///
+/// # Errors
+/// The cluster can't be observed.
+pub async fn check(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<(), Refusal>> {
+    Ok(examine(cluster, backup).await?.map(drop))
+}
+
+/// Gives the mains the content of a backup. Machines of mains are created or switched on if necessary.
+///
+/// # Errors
+/// Another run has the lease, or a host failed. The same call continues an interrupted restore.
+pub async fn restore(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<(), Refusal>> {
+    let connections = cluster.real_hosts()?;
+    let mut seen = examine(cluster, backup).await?;
+    if let Ok(Seen { observed, .. }) = &seen
+        && start_machines(cluster, connections, observed).await?
+    {
+        seen = examine(cluster, backup).await?;
+    }
+    let Seen { observed, origin } = match seen {
+        Ok(seen) => seen,
+        Err(refusal) => return Ok(Err(refusal)),
+    };
+    let plan = cluster.plan(&obstacles::after_restore(&cluster.spec, &observed, &backup.description))?;
+    if plan.standing() == Standing::Blocked {
+        return Ok(Err(Refusal::Blocked(Box::new(plan))));
+    }
+    let lease = lease_of(cluster, &observed).await?;
+    let restored = restore_hosts(cluster, connections, &observed, (backup, origin), &lease).await;
+    lease.release().await;
+    Ok(Ok(restored?))
+}
+
+/// The state of the hosts, and the name of the etcd to restore.
+struct Seen {
+    observed: Observed,
+    origin: EtcdOrigin,
+}
+
+/// Observes the hosts, and checks that the backup may be restored on them.
+async fn examine(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<Seen, Refusal>> {
+    let (connections, observed) = (cluster.real_hosts()?, cluster.observe(QuestionSet::Plan).await?);
+    let mut origins = BTreeMap::new();
+    for (main, _) in cluster.spec.mains().filter(|(main, _)| observed.host(main).is_some_and(|host| host.etcd_data)) {
+        if let Some(origin) = connections.hosts.etcd_origin(main).await.into_diagnostic()? {
+            origins.insert(main.clone(), origin);
+        }
+    }
+    let obstacles = obstacles::find(&cluster.spec, &observed, &backup.description, &origins);
+    if !obstacles.is_empty() {
+        return Ok(Err(Refusal::Obstacles(obstacles)));
+    }
+    // An interrupted restore continues with its own name.
+    let origin = match origins.into_values().next() {
+        Some(origin) => origin,
+        None => EtcdOrigin::new(backup.description.files[SNAPSHOT]).into_diagnostic()?,
+    };
+    Ok(Ok(Seen { observed, origin }))
+}
+
+/// Creates the machines of mains that do not exist, and switches on those that are off. Returns whether there were any.
+async fn start_machines(cluster: &Cluster, connections: &Connections, observed: &Observed) -> miette::Result<bool> {
+    let mut has_started = false;
+    for (main, node) in cluster.spec.mains() {
+        let action = match observed.hosts.get(main) {
+            Some(Fact::Absent) => Action::CreateMachine { address: node.address, vm: None },
+            Some(Fact::Unknown(_)) if observed.is_off(main) => Action::StartMachine,
+            Some(Fact::Known(_) | Fact::Unknown(_)) | None => continue,
+        };
+        let step = Step::alone(format!("{main}/machine"), Subject::Machine(main.clone()), action);
+        let provider = connections.provider_for(&step.subject);
+        let provider = provider.ok_or_else(|| miette!("the machine of {main} does not exist"))?;
+        cluster.progress(&format!("{main}: starting its machine"));
+        expect_done(main, provider.apply(&Context::default(), &step).await)?;
+        has_started = true;
+    }
+    Ok(has_started)
+}
+
+/// Writes the backup to the mains, and makes the other nodes forget what they know of later objects.
+async fn restore_hosts(
+    cluster: &Cluster,
+    connections: &Connections,
+    observed: &Observed,
+    (backup, origin): (&OpenBackup, EtcdOrigin),
+    lease: &Lease,
+) -> miette::Result<()> {
+    let etcdutl = cluster.lock.entry("etcdutl").ok_or_else(|| miette!("the bundle has no etcdutl"))?;
+    let members = &backup.mains.members;
+    let restore = Restore { folder: backup.folder(), trust: &backup.mains.trust, origin, members, etcdutl };
+    let hosts = &connections.hosts;
+    // The restored etcd is another one than the cluster has had.
+    let number = observed.hosts.values().filter_map(|host| host.known()?.noted_etcd()).max().unwrap_or(1) + 1;
+    let record = lease.record();
+    let cx = Context { epoch: record.epoch, run: record.instance.as_str().into(), ..Context::default() };
+    let belongs = |node: &&NodeName| observed.host(node).is_some_and(|host| host.cluster_id.known().is_some());
+    let nodes: Vec<&NodeName> = cluster.spec.nodes.keys().collect();
+    let visited = nodes.iter().copied().filter(|node| members.contains_key(*node) || belongs(node));
+    let fenced = earlier::obstacles(&hosts.fence(&cx, visited).await);
+    if !fenced.is_empty() {
+        return Err(miette!(help = REPEAT, "{}", fenced.join("; ")));
+    }
+    for main in members.keys() {
+        let cx = context_for(main, &cx, lease).await?;
+        expect_done(main, hosts.prepare_restore(&cx, main, &restore.origin).await)?;
+    }
+    for node in nodes.iter().copied().filter(belongs) {
+        let cx = context_for(node, &cx, lease).await?;
+        expect_done(node, hosts.restart_api_clients_with_next_plan(&cx, node).await)?;
+    }
+    for main in members.keys() {
+        cluster.progress(&format!("{main}: restoring"));
+        let cx = context_for(main, &cx, lease).await?;
+        expect_done(main, hosts.restore(&cx, main, &restore).await)?;
+        expect_done(main, hosts.note_etcd(&cx, main, number).await)?;
+    }
+    let unsynced = hosts.settle(members.keys()).await.err().unwrap_or_default();
+    unsynced.iter().for_each(|failure| cluster.note(&failure.to_string()));
+    for node in nodes.into_iter().filter(|node| matches!(observed.hosts.get(*node), Some(Fact::Unknown(_)))) {
+        cluster
+            .note(&format!("{node} does not answer; if it runs, reboot it, so that its kubelet forgets later objects"));
+    }
+    Ok(())
+}
+
+/// The context of the next command on a host. The lease must still allow this command.
+async fn context_for(node: &NodeName, cx: &Context, lease: &Lease) -> miette::Result<Context> {
+    let epoch = lease.epoch_for(node).await.map_err(|failure| miette!(help = REPEAT, "{node}: {failure}"))?;
+    Ok(Context { epoch, ..cx.clone() })
+}
+
+fn expect_done(node: &NodeName, result: Result<Applied, Failure>) -> miette::Result<()> {
+    match result {
+        Ok(Applied::Done | Applied::AlreadyDone) => Ok(()),
+        Ok(Applied::Stale(found)) => {
+            Err(miette!(help = KEPT, "{} is not as expected: {}, not {}", found.what, found.found, found.expected))
+        }
+        Err(failure) => {
+            Err(failure).into_diagnostic().wrap_err_with(|| format!("{node} could not be restored; {REPEAT}"))
+        }
+    }
+}
