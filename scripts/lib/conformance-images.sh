@@ -20,9 +20,15 @@ layer_busybox() {
     chmod 755 "$1/bin/busybox"
     local applet
     for applet in $("$1/bin/busybox" --list); do [[ $applet == busybox ]] || ln -s busybox "$1/bin/$applet"; done
-    # Tests expect that the shell passes on variables such as `data-1`, and that it runs the `nc` of the image. The shell of
-    # Debian's busybox does neither.
-    copy_program "$1" sh bash
+    # Tests expect the error messages of busybox's shell, and that it passes on variables such as `data-1`. Debian's build drops
+    # them, so bash takes its place if there are any.
+    copy_program "$1" bash bash
+    rm "$1/bin/sh"
+    install /dev/stdin "$1/bin/sh" <<'END'
+#!/bin/bash
+if /bin/env | /bin/grep -q '^[^=]*[-.][^=]*='; then exec -a /bin/sh /bin/bash "$@"; fi
+exec -a /bin/sh /bin/busybox "$@"
+END
     ln -s /bin/env "$1/usr/bin/env"
     printf '%s\n' root:x:0:0::/root:/bin/sh user-defined-in-image:x:1000:1000::/:/bin/sh >"$1/etc/passwd"
     printf '%s\n' root:x:0: user-defined-in-image:x:1000: group-defined-in-image:x:50000:user-defined-in-image >"$1/etc/group"
@@ -32,8 +38,10 @@ layer_busybox() {
 layer_tools() {
     mkdir -p "$1/bin"
     copy_program "$1" nc nc.openbsd
+    # The shell of Debian's busybox would run its own `nc`.
+    copy_program "$1" sh bash
     local program
-    for program in bash curl dig getent; do copy_program "$1" "$program" "$program"; done
+    for program in curl dig getent; do copy_program "$1" "$program" "$program"; done
 }
 
 layer_agnhost() {
