@@ -45,7 +45,7 @@ pub async fn check(cluster: &Cluster) -> Result<Checked> {
     let mut result = Checked { findings: fmp_core::check::all(&cluster.spec, &observed), ..Checked::default() };
     result.findings.extend(try_out(&cluster.spec, &observed, &cluster.connections()?.providers).await);
     // Nodes that leave the cluster need not meet any requirement.
-    for (node, host) in observed.hosts.into_iter().filter(|(node, _)| cluster.spec.nodes.contains_key(node)) {
+    for (node, host) in observed.observed.hosts.into_iter().filter(|(node, _)| cluster.spec.nodes.contains_key(node)) {
         match host {
             Fact::Known(_) => result.checked.push(node),
             Fact::Absent => result.absent.push(node),

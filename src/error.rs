@@ -2,6 +2,9 @@
 
 use std::fmt;
 
+use fmp_core::role::LowerError;
+use miette::miette;
+
 /// The result of a function that works with a [`Cluster`](crate::Cluster).
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
@@ -12,6 +15,16 @@ impl Error {
     /// What the operator can do about the error, if FMP knows it.
     pub fn help(&self) -> Option<String> {
         self.0.help().map(|help| help.to_string())
+    }
+
+    /// The bundle lacks a program or an image, so FMP does not know what to ask the hosts.
+    pub(crate) fn no_questions(cause: &LowerError) -> Self {
+        Self(miette!(help = cause.remedy(), "the hosts can't be asked: {cause}"))
+    }
+
+    /// The bundle lacks a program or an image, so no plan can be made.
+    pub(crate) fn no_plan(cause: &LowerError) -> Self {
+        Self(miette!(help = cause.remedy(), "the plan can't be made: {cause}"))
     }
 }
 

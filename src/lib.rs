@@ -12,6 +12,8 @@
 //! # }
 //! ```
 //!
+//! The command `fmp apply` is [`apply::prepare()`], which makes all its safety checks.
+//!
 //! Two functions need no files. [`plan`] makes a plan from a specification, a bundle lock and an observation, without any I/O.
 //! [`apply()`] brings a cluster into sync with the providers in [`providers`] or with your own.
 

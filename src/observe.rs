@@ -3,7 +3,6 @@
 use std::net::SocketAddrV4;
 
 use fmp_core::{
-    Digest,
     bundle::Lock,
     check,
     role::{self, paths},
@@ -11,9 +10,9 @@ use fmp_core::{
 };
 use fmp_exec::{
     ExtraQuestions, Questions, ask,
-    provider::{BackupQuestion, HealthQuestion, HostQuestions, NameQuestion},
+    provider::{BackupQuestion, HealthQuestion, NameQuestion},
 };
-pub use fmp_providers::driver::observe;
+pub use fmp_providers::driver::{observe, observe_in_detail};
 
 /// The port of every DNS server.
 const DNS_PORT: u16 = 53;
@@ -74,7 +73,7 @@ pub fn add_health(questions: &mut Questions, spec: &Spec) {
     for (name, node) in &spec.nodes {
         let Some(host) = questions.hosts.get_mut(name) else { continue };
         if spec.settings >= SettingsVersion::V2 && node.role.is_of_kubernetes() {
-            ask_for_text(host, paths::RENEWAL_NOTE);
+            host.ask_for_text(paths::RENEWAL_NOTE);
         }
         let is_main = node.role == Role::Main;
         let (containerd, etcd, kubelet) = (&*directories.containerd, &*directories.etcd, &*directories.kubelet);
@@ -96,11 +95,6 @@ pub fn add_health(questions: &mut Questions, spec: &Spec) {
                 .map(|backups| BackupQuestion { cluster: spec.name.clone(), directory: backups.directory.clone() }),
         });
     }
-}
-
-/// Asks a host for the text of a file. A host returns the text of each file that differs from the wanted one, here an empty file.
-fn ask_for_text(host: &mut HostQuestions, path: &str) {
-    host.files.insert(path.into(), Digest::of(""));
 }
 
 /// The question for the name of the API's Service, which every cluster has. `None` if FMP does not install a DNS server.

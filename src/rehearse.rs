@@ -11,7 +11,7 @@ use fmp_sim::{
 };
 use miette::{IntoDiagnostic as _, miette};
 
-use crate::{Cluster, Result, apply::ApplyError, observe::QuestionSet};
+use crate::{Cluster, Error, Result, observe::QuestionSet};
 
 /// The result of [`rehearse`].
 #[derive(Debug)]
@@ -33,7 +33,7 @@ pub async fn rehearse(cluster: &Cluster, seeds: Range<u64>) -> Result<Rehearsal>
     let observed = cluster.observe(QuestionSet::Workloads).await?;
     let case = Case::new(cluster.spec.clone(), Arc::new(cluster.lock.clone())).into_diagnostic()?;
     let case = Arc::new(case.keeping(cluster.unread(&observed)?));
-    let plan = case.plan(&observed).map_err(ApplyError::Plan)?;
+    let plan = case.plan(&observed).map_err(|cause| Error::no_plan(&cause))?;
     if plan.standing() != Standing::Steps {
         return Ok(Rehearsal { plan, report: None });
     }

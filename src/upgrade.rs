@@ -44,7 +44,7 @@ pub async fn obstacles(cluster: &Cluster, observed: &Observed, plan: &Plan) -> R
     }
     let connections = cluster.connections()?;
     let observed = cluster.observe(QuestionSet::Health).await?;
-    let problems = doctor::diagnose(&cluster.spec, &observed, plan);
+    let problems = doctor::diagnose_in_detail(&cluster.spec, &observed, plan);
     // While fewer nodes are missing than may be away, the others are upgraded in turn. The missing ones follow when they are back.
     let unready = problems.iter().filter(|problem| problem.kind == Kind::NodeNotReady).count();
     let are_spared = plan.budgets.get(&Budget::Works).is_some_and(|most| unready < *most as usize);

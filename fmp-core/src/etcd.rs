@@ -1,4 +1,4 @@
-//! The ids that etcd gives to its first members.
+//! How etcd names its members: peer URLs, and the ids of the first members.
 
 use sha1::{Digest as _, Sha1};
 
@@ -9,6 +9,11 @@ pub fn first_member_id(peer_url: &str, token: &str) -> String {
     let hash = Sha1::new().chain_update(peer_url).chain_update(token).finalize();
     let id = hash.iter().take(8).fold(0, |id: u64, byte| id << 8 | u64::from(*byte));
     format!("{id:x}")
+}
+
+/// The peer URL of the member at this address.
+pub fn peer_url(address: impl std::fmt::Display) -> String {
+    format!("https://{address}:2380")
 }
 
 #[cfg(test)]

@@ -4,14 +4,12 @@ mod range;
 
 use std::{fmt, net::Ipv4Addr, str::FromStr};
 
+use ipnet::Ipv4Net;
 pub use range::{AddressRange, BadRange};
 
 /// A range of IPv4 addresses, such as `10.244.0.0/16`. The base address has no host bits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Cidr {
-    base: u32,
-    prefix: u8,
-}
+pub struct Cidr(Ipv4Net);
 
 /// The error for a text that is not a range in CIDR notation.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
@@ -33,46 +31,41 @@ impl Cidr {
     /// # Panics
     /// If `prefix` is above 32, which is a bug of the caller.
     pub fn containing(address: Ipv4Addr, prefix: u8) -> Self {
-        assert!(prefix <= 32, "a prefix of {prefix} bits");
-        Self { base: address.to_bits() & mask(prefix), prefix }
+        Self(Ipv4Net::new_assert(address, prefix).trunc())
     }
 
     /// The length of the range's prefix in bits.
     pub const fn prefix(self) -> u8 {
-        self.prefix
+        self.0.prefix_len()
     }
 
     /// The range's address number `n`, counted from 0. A number past the end of the range starts again at its
     /// beginning.
     pub fn nth(self, n: u32) -> Ipv4Addr {
-        Ipv4Addr::from_bits(self.base | (n & !mask(self.prefix)))
+        self.0.addr() | (Ipv4Addr::from_bits(n) & self.0.hostmask())
     }
 
     /// Whether `address` is in the range.
     pub fn contains(self, address: Ipv4Addr) -> bool {
-        address.to_bits() & mask(self.prefix) == self.base
+        self.0.contains(&address)
     }
 
     /// Whether both ranges contain the same address.
     pub fn overlaps(self, other: Self) -> bool {
-        let shorter = self.prefix.min(other.prefix);
-        self.base & mask(shorter) == other.base & mask(shorter)
+        self.0.contains(&other.0) || other.0.contains(&self.0)
     }
 
     /// The number of ranges with a prefix of `prefix` bits into which this range can be divided.
     pub fn parts(self, prefix: u8) -> u32 {
-        prefix.checked_sub(self.prefix).map_or(0, |bits| 1_u32.checked_shl(bits.into()).unwrap_or(u32::MAX))
+        prefix.checked_sub(self.prefix()).map_or(0, |bits| 1_u32.checked_shl(bits.into()).unwrap_or(u32::MAX))
     }
 
     /// Divides this range into ranges with a prefix of `prefix` bits, and returns number `n` of them, counted from 0.
     /// Returns `None` if there are fewer.
     pub fn part(self, prefix: u8, n: u32) -> Option<Self> {
-        (prefix <= 32 && n < self.parts(prefix)).then(|| Self { base: self.base + (n << (32 - prefix)), prefix })
+        (prefix <= 32 && n < self.parts(prefix))
+            .then(|| Self::containing(self.nth(n.unbounded_shl(32 - u32::from(prefix))), prefix))
     }
-}
-
-fn mask(prefix: u8) -> u32 {
-    u32::MAX.checked_shl(32 - u32::from(prefix)).unwrap_or(0)
 }
 
 impl FromStr for Cidr {
@@ -86,13 +79,13 @@ impl FromStr for Cidr {
         let address: Ipv4Addr = address.parse().map_err(|_| BadCidr::Form)?;
         let prefix = prefix.parse().ok().filter(|&p| p <= 32).ok_or(BadCidr::Form)?;
         let range = Self::containing(address, prefix);
-        if range.base == address.to_bits() { Ok(range) } else { Err(BadCidr::HostBits(range)) }
+        if range.0.addr() == address { Ok(range) } else { Err(BadCidr::HostBits(range)) }
     }
 }
 
 impl fmt::Display for Cidr {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", Ipv4Addr::from_bits(self.base), self.prefix)
+        write!(f, "{}", self.0)
     }
 }
 

@@ -14,6 +14,7 @@ use fmp_core::{
         unit::{APISERVER, BACKUP, ETCD},
         unit_file,
     },
+    spec::Node,
 };
 
 use crate::{
@@ -21,7 +22,6 @@ use crate::{
     action::{Action, RiskyChange, SavedForm},
     diff::Sides,
     plan::{Change, Note, Reason, Verb},
-    safety,
     step::Subject,
 };
 
@@ -122,8 +122,8 @@ fn savers<'a>(plan: &Plan, sides: Sides<'a>) -> Vec<(&'a NodeName, &'a Host, boo
         let changed = Capability::Membership(main.clone());
         plan.steps.iter().any(|step| step.disrupts.contains(&changed))
     };
-    let saver = |(main, node)| {
-        let member = etcd.members.get(&safety::peer_url(node))?;
+    let saver = |(main, node): (_, &Node)| {
+        let member = etcd.members.get(&node.peer_url())?;
         let host = sides.observed.host(main)?;
         let can_save = !member.learner && member.healthy == Fact::Known(true) && host.etcd_data && !changes(main);
         can_save.then(|| (main, host, has_room(member, host)))

@@ -38,17 +38,14 @@ pub enum ApplyError {
 impl From<ApplyError> for crate::Error {
     /// Adds advice to the error.
     fn from(error: ApplyError) -> Self {
-        Self::from(match &error {
-            ApplyError::Questions(cause) | ApplyError::Plan(cause) => {
-                miette!(help = cause.remedy(), "{error}: {cause}")
-            }
-            ApplyError::Unfenced(_) => miette!(
-                help = "nothing was changed; find the command on the host with `ls /run/fmp/running` and `systemctl status NAME`, \
-                        wait until it has ended or stop it, then run `fmp apply` again",
-                "{error}"
-            ),
-            _ => miette::Report::from_err(error),
-        })
+        let help = "nothing was changed; find the command on the host with `ls /run/fmp/running` and `systemctl status NAME`, \
+                    wait until it has ended or stop it, then run `fmp apply` again";
+        match &error {
+            ApplyError::Questions(cause) => Self::no_questions(cause),
+            ApplyError::Plan(cause) => Self::no_plan(cause),
+            ApplyError::Unfenced(_) => miette!(help = help, "{error}").into(),
+            _ => miette::Report::from_err(error).into(),
+        }
     }
 }
 

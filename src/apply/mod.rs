@@ -9,6 +9,7 @@ mod interrupts;
 mod options;
 mod prepare;
 mod process;
+mod record;
 mod saved;
 
 use std::{collections::BTreeMap, sync::Arc};

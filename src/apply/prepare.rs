@@ -2,15 +2,14 @@
 
 use std::fmt;
 
-use fmp_core::{Finding, observed::Observed};
+use fmp_core::{Finding, observed::Observation};
 use fmp_exec::run::earlier::still_running;
-use fmp_plan::{Plan, Standing};
+use fmp_plan::{Plan, Standing, lint};
 
-use super::{ApplyError, Approval, Event, Options, Report, RunEnd, saved::plan_to_carry_out};
+use super::{ApplyError, Approval, Event, Options, Report, RunEnd, record, saved::plan_to_carry_out};
 use crate::{
     Cluster, Connections, Result,
     cluster::checkout,
-    history::record,
     observe::QuestionSet,
     upgrade::{self, Obstacles},
 };
@@ -19,6 +18,8 @@ use crate::{
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Refusal {
+    /// The saved plan breaks these rules, which every plan of FMP keeps.
+    Invalid(Vec<String>),
     /// New hosts do not meet their requirements, so an installation would fail half-way.
     Unfit(Vec<Finding>),
     /// The saved plan does not fit the files or the hosts any more, for these reasons.
@@ -27,17 +28,27 @@ pub enum Refusal {
     Upgrade(Obstacles),
 }
 
+impl Refusal {
+    /// The refusal of a plan that breaks a rule which every plan of FMP keeps. `None` for a valid plan.
+    pub fn if_invalid(plan: &Plan) -> Option<Self> {
+        let broken: Vec<String> = lint::lint(plan).iter().map(ToString::to_string).collect();
+        (!broken.is_empty()).then_some(Self::Invalid(broken))
+    }
+}
+
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unfit(findings) => ApplyError::Unfit(findings.clone()).fmt(f),
-            Self::OutOfDate(reasons) => {
-                writeln!(f, "the plan is out of date: nothing was changed")?;
-                reasons.iter().try_for_each(|reason| writeln!(f, "  {reason}"))?;
-                write!(f, "make a new plan with `fmp plan --out`")
+        let (headline, reasons) = match self {
+            Self::Unfit(findings) => return ApplyError::Unfit(findings.clone()).fmt(f),
+            Self::Upgrade(obstacles) => return write!(f, "{obstacles}\nnothing was changed"),
+            Self::Invalid(rules) => {
+                ("this plan is invalid and can't be carried out; fmp has not made it, or it was changed:", rules)
             }
-            Self::Upgrade(obstacles) => write!(f, "{obstacles}\nnothing was changed"),
-        }
+            Self::OutOfDate(reasons) => ("the plan is out of date: nothing was changed", reasons),
+        };
+        writeln!(f, "{headline}")?;
+        reasons.iter().try_for_each(|reason| writeln!(f, "  {reason}"))?;
+        write!(f, "make a new plan with `fmp plan --out`")
     }
 }
 
@@ -48,7 +59,7 @@ impl std::error::Error for Refusal {}
 pub struct Prepared<'a> {
     cluster: &'a Cluster,
     connections: &'a Connections,
-    observed: Observed,
+    observed: Observation,
     plan: Plan,
     /// Whether the run must end after this plan, because the plan was saved or the next one may begin a blocked upgrade.
     only_this_plan: bool,
@@ -59,6 +70,9 @@ pub struct Prepared<'a> {
 /// # Errors
 /// The credentials can't be read, or no plan can be made.
 pub async fn prepare(cluster: &Cluster, saved: Option<Plan>) -> Result<Result<Prepared<'_>, Refusal>> {
+    if let Some(refusal) = saved.as_ref().and_then(Refusal::if_invalid) {
+        return Ok(Err(refusal));
+    }
     cluster.check_credentials()?;
     let observed = cluster.observe(QuestionSet::Requirements).await?;
     let unfit = super::unfit(&cluster.spec, &observed);
@@ -95,7 +109,7 @@ impl Prepared<'_> {
     }
 
     /// The observation from which the plan was made.
-    pub const fn observed(&self) -> &Observed {
+    pub const fn observed(&self) -> &Observation {
         &self.observed
     }
 
@@ -107,14 +121,14 @@ impl Prepared<'_> {
     pub async fn carry_out(self, options: Options<'_>) -> Result<Report, ApplyError> {
         let Self { cluster, connections, observed, plan, only_this_plan } = self;
         if plan.standing() == Standing::InSync {
-            record::in_sync(cluster, observed).await;
+            record::in_sync(cluster, observed.observed).await;
             return Ok(Report { end: RunEnd::Planned(Standing::InSync), plan, last: None });
         }
         // If this fails, opening the journal fails too, and that error is reported.
         _ = options.journal.as_ref().and_then(|path| path.parent()).map(std::fs::create_dir_all);
         let (mut events, mut last_observed) = (options.events, None);
         let options = Options {
-            first: Some((observed, plan)),
+            first: Some((observed.observed, plan)),
             approval: if only_this_plan { Approval::FirstPlan } else { options.approval },
             // `prepare` has made a plan, so the manifests were read.
             unread: cluster.unread_files().unwrap_or_default(),

@@ -30,7 +30,7 @@ const TAKE_ANOTHER: &str = "nothing was changed; take another copy of this backu
 
 /// A decrypted and checked backup.
 #[derive(Debug)]
-pub struct OpenBackup {
+pub(crate) struct OpenBackup {
     pub(crate) description: Backup,
     /// What the mains of the cluster need from the backup.
     pub(crate) mains: Mains,
@@ -38,11 +38,6 @@ pub struct OpenBackup {
 }
 
 impl OpenBackup {
-    /// The origin and the content of the backup.
-    pub const fn description(&self) -> &Backup {
-        &self.description
-    }
-
     /// Decrypts the backup in `file` with the key in the file `identity`, and checks it.
     ///
     /// # Errors

@@ -40,7 +40,7 @@ pub struct Saved {
 /// # Errors
 /// `cluster.toml` has no section `[backup]`, no main could make a backup, or the copy failed.
 pub async fn backup(cluster: &Cluster, to: impl AsRef<Path>) -> Result<Saved> {
-    let Some(settings) = &cluster.spec.backup else {
+    if cluster.spec.backup.is_none() {
         let help =
             "add `[backup]` with your public key to cluster.toml, then run `fmp apply`; docs/BACKUP.md shows how";
         return Err(miette!(
@@ -48,7 +48,7 @@ pub async fn backup(cluster: &Cluster, to: impl AsRef<Path>) -> Result<Saved> {
             "cluster.toml has no section [backup], so it is not known who may read backups"
         )
         .into());
-    };
+    }
     let (connections, to) = (cluster.real_hosts()?, to.as_ref());
     fs::create_dir_all(to).into_diagnostic().wrap_err_with(|| to.display().to_string())?;
     for (node, _) in cluster.spec.mains() {
@@ -56,9 +56,6 @@ pub async fn backup(cluster: &Cluster, to: impl AsRef<Path>) -> Result<Saved> {
         match make(link).await {
             Ok(made) => {
                 let path = fetch(link, &made, to).await.wrap_err_with(|| copy_error(node, &made))?;
-                if settings.storage.is_some() {
-                    report_storage(cluster, link, node, &made).await;
-                }
                 let MadeBackup { bytes, revision, keys, .. } = made;
                 return Ok(Saved { path, node: node.clone(), bytes, revision, keys });
             }
@@ -72,17 +69,19 @@ fn copy_error(node: &NodeName, made: &MadeBackup) -> String {
     format!("the backup is {} on {node}, but it could not be copied to this computer", made.path)
 }
 
-/// Says how far the main is with storing its new backup in the bucket.
-async fn report_storage(cluster: &Cluster, link: &impl Transport, node: &NodeName, made: &MadeBackup) {
-    let name = Path::new(&made.path).file_name().and_then(|name| name.to_str()).unwrap_or_default();
+/// Asks the main whether it has stored a new backup in the bucket. Returns what is left to do or went wrong, as a sentence. `None` if
+/// the backup is there, or if the cluster has no bucket.
+pub async fn storage_note(cluster: &Cluster, Saved { path, node, .. }: &Saved) -> Option<String> {
+    cluster.spec.backup.as_ref()?.storage.as_ref()?;
+    let link = cluster.connections().ok()?.links.get(node)?;
+    let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     let time = id_and_time_of_backup(&cluster.spec.name, name).map(|(_, time)| time);
     match read_note(link).await.ok().flatten().and_then(|note| note.stored) {
         Some(StorageNote { problem: Some(problem), .. }) => {
-            cluster.note(&format!("the storage has not done all of its part: {problem}"));
+            Some(format!("the storage has not done all of its part: {problem}"))
         }
-        Some(StorageNote { newest, .. }) if newest == time => {}
-        _ => cluster
-            .note(&format!("{node} is still storing it in the bucket; `fmp backup list` shows it when it is there")),
+        Some(StorageNote { newest, .. }) if newest == time => None,
+        _ => Some(format!("{node} is still storing it in the bucket; `fmp backup list` shows it when it is there")),
     }
 }
 

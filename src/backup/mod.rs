@@ -16,10 +16,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-pub use archive::OpenBackup;
+pub(crate) use archive::OpenBackup;
 use fmp_core::backup::Backup;
 use mains::Mains;
-pub use make::{Saved, backup};
+pub use make::{Saved, backup, storage_note};
 pub(crate) use storage::found;
 pub use storage::{Listed, list};
 pub use workspace::remove_abandoned;

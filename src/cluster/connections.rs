@@ -10,7 +10,7 @@ use fmp_exec::Provider;
 use fmp_plan::step::Subject;
 use fmp_providers::{
     environment::{Local, LocalLink, MachineProvider},
-    hosts::{HostProvider, Managed, Pace, Packing},
+    hosts::{HostProvider, HostSettings, Managed, Pace, Packing},
     simulated::{SimWorld, state_file},
     transport::{Input, SshClient, Transport},
 };
@@ -87,7 +87,8 @@ impl Cluster {
             Environment::Ssh => None,
             Environment::Sim => return Ok(self.connect_to_simulation()),
         };
-        let linker = Linker { spec: &self.spec, machines: machines.clone(), client: SshClient::new() };
+        let client = if self.prompts { SshClient::new() } else { SshClient::silent() };
+        let linker = Linker { spec: &self.spec, machines: machines.clone(), client };
         // Nodes that leave the cluster are included until they have left.
         let links = linker.links(self.spec.everyone())?;
         // Leases have their own connections, also to jump hosts, so that large uploads can't delay their renewal.
@@ -103,28 +104,20 @@ impl Cluster {
             };
             (name.clone(), Managed { transport, address: node.address, main, pace })
         };
-        let packing = match self.spec.environment {
-            // Between machines on one computer sending is faster than compressing.
-            Environment::Local | Environment::Sim => Packing::Plain,
-            Environment::Ssh => Packing::Gzip,
-        };
+        let mut settings = HostSettings::default();
+        settings.bundle = Some(self.lock.clone());
+        // Between machines on one computer sending is faster than compressing.
+        settings.packing = if machines.is_some() { Packing::Plain } else { Packing::Gzip };
+        settings.directories = self.spec.profile.settings.directories.clone();
+        settings.secret_files = referenced_files::paths_by_digest(self.files.folder(), &self.spec);
+        // Commands that only observe work with unreadable credentials, too.
+        settings.registry_credentials.clone_from(&self.credentials);
+        settings.storage_keys.clone_from(&self.storage_keys);
+        settings.proxy = self.spec.proxy_environment();
+        settings.lease_links = leases;
+        settings.adopted = links.keys().filter(|name| self.spec.is_adopted(name)).cloned().collect();
         let managed = self.spec.everyone().map(managed).collect();
-        let hosts = HostProvider::new(managed, self.store.clone()).installing(&self.lock);
-        let files = referenced_files::paths_by_digest(self.files.folder(), &self.spec);
-        let hosts =
-            hosts.leasing(leases).packed(packing).keeping(self.spec.profile.settings.directories.clone()).giving(files);
-        let adopted = self.spec.everyone().map(|(name, _)| name).filter(|name| self.spec.is_adopted(name)).cloned();
-        let hosts = hosts.downloading_through(self.spec.proxy_environment()).adopting(adopted.collect());
-        // Commands that only observe work without credentials.
-        let hosts = match &self.credentials {
-            Some(credentials) => hosts.signing_in(credentials.clone()),
-            None => hosts,
-        };
-        let hosts = match &self.storage_keys {
-            Some(keys) => hosts.storing_backups(keys.clone()),
-            None => hosts,
-        };
-        let hosts = Arc::new(hosts);
+        let hosts = Arc::new(HostProvider::with_settings(managed, self.store.clone(), settings));
         let mut providers: Vec<Arc<dyn Provider>> = Vec::new();
         if let Some(machines) = &machines {
             providers.push(Arc::new(MachineProvider::new(machines.clone())));

@@ -83,7 +83,8 @@ impl Files {
 
     /// The lock for a cluster. A simulated cluster needs no file.
     pub(super) fn lock_for(&self, spec: &Spec) -> Result<Lock> {
-        if spec.environment == Environment::Sim && self.lock.is_none() && !self.lock_path().exists() {
+        let is_optional = spec.environment == Environment::Sim && self.lock.is_none();
+        if is_optional && matches!(self.lock_path().try_exists(), Ok(false)) {
             return Ok(simulated_lock::of(spec)?);
         }
         self.read_lock()

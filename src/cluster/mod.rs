@@ -22,7 +22,7 @@ use fmp_core::{
     bundle::Lock,
     credentials::Credentials,
     manifest::Unread,
-    observed::Observed,
+    observed::{Observation, Observed},
     spec::{Environment, Spec},
 };
 use fmp_exec::{Context, ExtraQuestions, Questions};
@@ -30,8 +30,7 @@ use fmp_plan::Plan;
 use miette::miette;
 
 use crate::{
-    Result,
-    apply::ApplyError,
+    Error, Result,
     observe::{self, QuestionSet},
 };
 
@@ -59,6 +58,8 @@ pub struct Cluster {
     /// The same for the keys of the storage for backups.
     storage_keys: Option<Result<Credentials, String>>,
     connections: OnceLock<Connections>,
+    /// Whether SSH may ask a person for passwords.
+    prompts: bool,
     listener: Box<dyn Fn(Message<'_>) + Send + Sync>,
 }
 
@@ -92,7 +93,25 @@ impl Cluster {
             ),
         };
         let (store, connections, listener) = (files.open_store()?, OnceLock::new(), Box::new(|_: Message<'_>| {}));
-        Ok(Self { files, spec, text, unread, lock, store, credentials, storage_keys, connections, listener })
+        Ok(Self {
+            files,
+            spec,
+            text,
+            unread,
+            lock,
+            store,
+            credentials,
+            storage_keys,
+            connections,
+            prompts: true,
+            listener,
+        })
+    }
+
+    /// Never asks a person for a password or a passphrase. A host that needs one counts as not answering.
+    #[must_use]
+    pub fn without_prompts(self) -> Self {
+        Self { prompts: false, connections: OnceLock::new(), ..self }
     }
 
     /// Calls `listener` for each message. Without a listener, messages are dropped.
@@ -101,7 +120,8 @@ impl Cluster {
         Self { listener: Box::new(listener), ..self }
     }
 
-    /// The content of `cluster.toml`.
+    /// The content of `cluster.toml`. After [`open_machines`](Self::open_machines) it has no manifests and no platform, so a plan for
+    /// it would delete their objects. To change the cluster, use [`prepare`](crate::apply::prepare()), which checks this.
     pub const fn spec(&self) -> &Spec {
         &self.spec
     }
@@ -127,7 +147,7 @@ impl Cluster {
     ///
     /// # Errors
     /// The bundle lacks a program or an image that the cluster needs, or the SSH settings of a node can't be used.
-    pub async fn observe(&self, set: QuestionSet) -> Result<Observed> {
+    pub async fn observe(&self, set: QuestionSet) -> Result<Observation> {
         let providers = &self.connections()?.providers;
         let mut questions = self.questions()?;
         match set {
@@ -140,7 +160,7 @@ impl Cluster {
                 observe::add_health(&mut questions, &self.spec);
             }
         }
-        Ok(observe::observe(providers, &Context::default(), &questions).await)
+        Ok(observe::observe_in_detail(providers, &Context::default(), &questions).await)
     }
 
     /// Makes the plan for an observation. It deletes no object whose manifest may be in an unread file, or in a git commit that was
@@ -148,8 +168,9 @@ impl Cluster {
     ///
     /// # Errors
     /// The bundle lacks a program or an image that the cluster needs, or the cluster was opened without its manifests.
-    pub fn plan(&self, observed: &Observed) -> Result<Plan> {
-        Ok(crate::plan_with(&self.spec, &self.lock, observed, &self.unread(observed)?).map_err(ApplyError::Plan)?)
+    pub fn plan(&self, observed: &Observation) -> Result<Plan> {
+        crate::plan_with(&self.spec, &self.lock, observed, &self.unread(observed)?)
+            .map_err(|cause| Error::no_plan(&cause))
     }
 
     /// The file in which `fmp apply` records the events of its last run. `None` without a home directory.
@@ -200,7 +221,7 @@ impl Cluster {
     }
 
     pub(crate) fn questions(&self) -> Result<Questions> {
-        Ok(observe::questions(&self.spec, &self.lock).map_err(ApplyError::Questions)?)
+        observe::questions(&self.spec, &self.lock).map_err(|cause| Error::no_questions(&cause))
     }
 
     /// Files in folders of manifests that could not be read.

@@ -21,9 +21,8 @@ use super::{
 
 /// `fmp kubeconfig`.
 pub(crate) async fn kubeconfig(cluster: &Cluster, args: &KubeconfigArgs) -> miette::Result<Exit> {
-    let program = std::env::current_exe().into_diagnostic()?;
-    let kubeconfig =
-        access::kubeconfig(cluster, if args.embed { Login::Embedded } else { Login::Program(&program) }).await?;
+    let program = (!args.embed).then(std::env::current_exe).transpose().into_diagnostic()?;
+    let kubeconfig = access::kubeconfig(cluster, program.as_deref().map_or(Login::Embedded, Login::Program)).await?;
     let text = String::from_utf8_lossy(kubeconfig.expose());
     match &args.out {
         Some(path) => write_private(path, &text)?,

@@ -24,15 +24,12 @@ use super::{
 /// `fmp apply`.
 pub(crate) async fn run(cluster: &Cluster, args: &ApplyArgs) -> miette::Result<Exit> {
     let saved = args.plan.as_deref().map(fmp::plans::read).transpose()?;
-    if saved.as_ref().is_some_and(super::show::is_invalid) {
-        return Ok(Exit::Error);
-    }
     let prepared = match fmp::apply::prepare(cluster, saved).await? {
         Ok(prepared) => prepared,
         Err(Refusal::Unfit(findings)) => return Ok(refuse_unfit_hosts(&findings)),
         Err(refusal) => {
             output::print_note(&refusal.to_string());
-            return Ok(Exit::Blocked);
+            return Ok(if matches!(refusal, Refusal::Invalid(_)) { Exit::Error } else { Exit::Blocked });
         }
     };
     let (observed, plan) = (prepared.observed(), prepared.plan());
@@ -60,7 +57,7 @@ pub(crate) async fn run(cluster: &Cluster, args: &ApplyArgs) -> miette::Result<E
         output::print_note("not confirmed: nothing was changed");
         return Ok(Exit::Error);
     }
-    carry_out(cluster, prepared, args).await
+    Box::pin(carry_out(cluster, prepared, args)).await
 }
 
 /// Prints to standard output, or to standard error where a program reads JSON from standard output.

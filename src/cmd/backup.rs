@@ -15,9 +15,13 @@ use super::{Exit, output};
 
 /// `fmp backup`.
 pub(crate) async fn make(cluster: &Cluster, to: &Path) -> miette::Result<Exit> {
-    let Saved { path, node, bytes, revision, keys, .. } = fmp::backup(cluster, to).await?;
+    let saved = fmp::backup(cluster, to).await?;
+    let Saved { path, node, bytes, revision, keys, .. } = &saved;
     let (path, mb) = (path.display(), bytes.div_ceil(1_000_000));
     output::print(&format!("{path}: {mb} MB, etcd revision {revision}, {keys} keys, made by {node}\n"));
+    if let Some(note) = fmp::backup::storage_note(cluster, &saved).await {
+        output::print_note(&note);
+    }
     Ok(Exit::Success)
 }
 

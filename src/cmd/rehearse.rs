@@ -10,7 +10,9 @@ use super::{Exit, cli::RehearseArgs, output};
 
 /// `fmp rehearse`.
 pub(crate) async fn run(cluster: &Cluster, args: &RehearseArgs) -> miette::Result<Exit> {
-    let seeds = args.first_seed..args.first_seed.saturating_add(args.runs);
+    let end = args.first_seed.checked_add(args.runs);
+    let seeds =
+        args.first_seed..end.ok_or_else(|| miette::miette!("`--first-seed` is too large for this number of runs"))?;
     let Rehearsal { plan, report, .. } = fmp::rehearse(cluster, seeds).await?;
     let Some(report) = report else {
         let is_in_sync = plan.standing() == Standing::InSync;

@@ -2,7 +2,10 @@
 
 use std::io::IsTerminal as _;
 
-use fmp::{Cluster, backup::OpenBackup, restore::Refusal};
+use fmp::{
+    Cluster,
+    restore::{Opened, Refusal},
+};
 use fmp_core::spec::Spec;
 use miette::{IntoDiagnostic as _, miette};
 
@@ -11,14 +14,14 @@ use super::{Exit, cli::RestoreArgs, output};
 /// `fmp restore`.
 pub(crate) async fn run(cluster: &Cluster, args: &RestoreArgs) -> miette::Result<Exit> {
     let backup = fmp::restore::open(cluster, &args.backup, args.identity.as_deref()).await?;
-    if let Err(refusal) = fmp::restore::check(cluster, &backup).await? {
+    if let Err(refusal) = fmp::restore::check(&backup).await? {
         return Ok(print_refusal(&refusal));
     }
     if !is_confirmed(cluster.spec(), &backup, args).await? {
         output::print_note("not confirmed: nothing was changed");
         return Ok(Exit::Error);
     }
-    if let Err(refusal) = fmp::restore(cluster, &backup).await? {
+    if let Err(refusal) = fmp::restore(&backup).await? {
         return Ok(print_refusal(&refusal));
     }
     output::print("the mains have the data of the backup; now run `fmp apply`, which starts the cluster with it\n");
@@ -33,7 +36,7 @@ fn print_refusal(refusal: &Refusal) -> Exit {
     Exit::Blocked
 }
 
-async fn is_confirmed(spec: &Spec, backup: &OpenBackup, args: &RestoreArgs) -> miette::Result<bool> {
+async fn is_confirmed(spec: &Spec, backup: &Opened<'_>, args: &RestoreArgs) -> miette::Result<bool> {
     let mains = spec.mains().map(|(main, _)| main.as_str()).collect::<Vec<_>>().join(", ");
     output::print(&format!(
         "{}\nIts state is restored on {mains}. What was changed in the API after the backup is lost.\n",

@@ -2,11 +2,9 @@
 
 use std::io::IsTerminal as _;
 
+use fmp::apply::Refusal;
 use fmp_core::observed::Observed;
-use fmp_plan::{
-    Plan, lint,
-    render::{self, TextContext},
-};
+use fmp_plan::render::{self, TextContext};
 use miette::miette;
 
 use super::{Exit, cli::ShowArgs, output};
@@ -16,7 +14,8 @@ pub(crate) fn run(args: &ShowArgs) -> miette::Result<Exit> {
     let plan = fmp::plans::read(&args.plan)?;
     let Some(wanted) = &args.step else {
         super::plan::print(&plan, args.format, TextContext::default)?;
-        return Ok(Exit::success_if(!is_invalid(&plan)));
+        let refusal = Refusal::if_invalid(&plan).inspect(|refusal| output::print_note(&refusal.to_string()));
+        return Ok(Exit::success_if(refusal.is_none()));
     };
     let text = render::written_text(&plan, wanted);
     if let Some(step) = plan.steps.iter().find(|step| step.id.as_str() == wanted) {
@@ -56,16 +55,4 @@ pub(super) fn printable(text: &str) -> String {
     let escaped =
         |c: char| if c.is_control() && c != '\n' && c != '\t' { c.escape_default().to_string() } else { c.to_string() };
     text.chars().map(escaped).collect()
-}
-
-/// Whether a plan breaks rules that every plan of fmp keeps. Prints these rules.
-pub(crate) fn is_invalid(plan: &Plan) -> bool {
-    let findings = lint::lint(plan);
-    if findings.is_empty() {
-        return false;
-    }
-    output::print_note("this plan is invalid and can't be carried out; fmp has not made it, or it was changed:");
-    findings.iter().for_each(|finding| output::print_note(&format!("  {finding}")));
-    output::print_note("make a new plan with `fmp plan --out`");
-    true
 }

@@ -7,9 +7,9 @@ mod outdated;
 use std::fmt;
 
 pub use archive::SupportArchive;
-use fmp_core::{Severity, observed::Observed};
+use fmp_core::{Severity, observed::Observation};
 pub use fmp_plan::doctor::{Fix, Kind, Problem};
-use fmp_plan::{Plan, StepId, doctor::diagnose};
+use fmp_plan::{Plan, StepId, doctor::diagnose_in_detail};
 
 use crate::{Cluster, Result, observe::QuestionSet};
 
@@ -25,7 +25,7 @@ pub struct Diagnosis {
     /// Known faults that the cluster keeps until it gets newer settings or a newer bundle, each with its fix.
     pub outdated: Vec<&'static str>,
     /// The observation in which the problems were found.
-    pub observed: Observed,
+    pub observed: Observation,
     /// The plan for this observation.
     pub plan: Plan,
 }
@@ -37,7 +37,7 @@ pub struct Diagnosis {
 pub async fn doctor(cluster: &Cluster) -> Result<Diagnosis> {
     let observed = cluster.observe(QuestionSet::Health).await?;
     let plan = cluster.plan(&observed)?;
-    let problems = diagnose(&cluster.spec, &observed, &plan);
+    let problems = diagnose_in_detail(&cluster.spec, &observed, &plan);
     Ok(Diagnosis { problems, outdated: outdated::notes(&cluster.spec, &cluster.lock).collect(), observed, plan })
 }
 

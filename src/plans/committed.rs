@@ -2,17 +2,22 @@
 
 use std::path::Path;
 
-use fmp_core::observed::Observed;
+use fmp_core::observed::Observation;
 use fmp_plan::{Plan, plan::FORMAT, render};
 
-use crate::{Cluster, Result, apply::ApplyError, cluster::text::read};
+use crate::{Cluster, Error, Result, cluster::text::read};
 
 /// Compares a plan with the committed text in the file `path`. Returns the difference as a unified diff, or `None` if the text is
 /// up to date.
 ///
 /// # Errors
 /// The file can't be read.
-pub fn compare_with_file(cluster: &Cluster, observed: &Observed, plan: &Plan, path: &Path) -> Result<Option<String>> {
+pub fn compare_with_file(
+    cluster: &Cluster,
+    observed: &Observation,
+    plan: &Plan,
+    path: &Path,
+) -> Result<Option<String>> {
     // A text that was copied from a terminal has more than the plan.
     let committed = without_trailing_space(&render::without_context(&read(path)?));
     let format = render::format_of(&committed).unwrap_or_else(|| {
@@ -44,8 +49,8 @@ fn without_trailing_space(text: &str) -> String {
 
 /// The plan's text as earlier versions of FMP wrote it, without reports about unread manifests and deleted workloads. If such a
 /// version would have made another plan, the result is the current text. `plan` has no snapshot of etcd.
-fn text_of_earlier_versions(cluster: &Cluster, observed: &Observed, plan: &Plan) -> Result<String> {
-    let before = crate::plan(&cluster.spec, &cluster.lock, observed).map_err(ApplyError::Plan)?;
+fn text_of_earlier_versions(cluster: &Cluster, observed: &Observation, plan: &Plan) -> Result<String> {
+    let before = crate::plan(&cluster.spec, &cluster.lock, observed).map_err(|cause| Error::no_plan(&cause))?;
     let before = fmp_plan::without_snapshot(&before);
     let is_same = before.steps == plan.steps && before.waiting == plan.waiting;
     Ok(if is_same { render::text_uncounted(&before) } else { render::text_in(plan, FORMAT) })

@@ -6,7 +6,7 @@ mod estimate;
 use std::path::Path;
 
 pub use committed::compare_with_file;
-use fmp_core::observed::Observed;
+use fmp_core::observed::Observation;
 use fmp_plan::{Plan, codec, render::TextContext};
 use miette::{IntoDiagnostic as _, WrapErr as _};
 
@@ -25,7 +25,7 @@ pub fn read(path: &Path) -> Result<Plan> {
 ///
 /// # Errors
 /// The file can't be read or is no observation.
-pub fn read_observation(path: &Path) -> Result<Observed> {
+pub fn read_observation(path: &Path) -> Result<Observation> {
     let observed = serde_json::from_str(&text::read(path)?).into_diagnostic();
     Ok(observed.wrap_err_with(|| format!("{} is not an observation as `fmp observe` prints it", path.display()))?)
 }
@@ -42,7 +42,7 @@ pub fn json(plan: &Plan) -> Result<String> {
 
 /// What a reader should know besides the plan: how long it takes, and which consents it does not need. Blocks for up to three
 /// seconds, because the time is estimated by a simulation.
-pub fn context(cluster: &Cluster, observed: &Observed, plan: &Plan) -> TextContext {
+pub fn context(cluster: &Cluster, observed: &Observation, plan: &Plan) -> TextContext {
     TextContext {
         times: estimate::times(cluster, observed, plan),
         unused_consents: cluster.spec.consents.difference(&plan.consents).cloned().collect(),

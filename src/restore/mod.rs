@@ -9,8 +9,8 @@ use std::{collections::BTreeMap, fmt, path::Path};
 
 use fmp_core::{
     NodeName,
-    backup::SNAPSHOT,
-    observed::{Fact, Observed},
+    backup::{Backup, SNAPSHOT},
+    observed::{Fact, Observation, Observed},
 };
 use fmp_exec::{Applied, Context, Failure, run::earlier};
 use fmp_plan::{Action, Plan, Standing, Step, step::Subject};
@@ -55,26 +55,43 @@ impl fmt::Display for Refusal {
 
 impl std::error::Error for Refusal {}
 
+/// A decrypted backup, and the cluster for which it was checked.
+#[derive(Debug)]
+pub struct Opened<'a> {
+    cluster: &'a Cluster,
+    backup: OpenBackup,
+}
+
+impl Opened<'_> {
+    /// The origin and the content of the backup.
+    pub const fn description(&self) -> &Backup {
+        &self.backup.description
+    }
+}
+
 /// Decrypts the backup in `file` with the key in the file `identity`. `storage:NAME` and `storage:latest` name a backup in the
 /// bucket. Without an `identity`, the file is a snapshot of etcd, and the keys of the cluster are read from a main.
 ///
 /// # Errors
 /// The key does not fit; or the backup is damaged, incomplete, or that of another cluster.
-pub async fn open(cluster: &Cluster, file: &Path, identity: Option<&Path>) -> Result<OpenBackup> {
+pub async fn open<'a>(cluster: &'a Cluster, file: &Path, identity: Option<&Path>) -> Result<Opened<'a>> {
+    // A restore needs a plan, and must not find that out after it has started machines.
+    cluster.unread_files()?;
     cluster.check_credentials()?;
     let connections = cluster.real_hosts()?;
     let file = backup::found(cluster, file).await?;
-    Ok(match identity {
+    let backup = match identity {
         Some(identity) => OpenBackup::open(cluster, &file.path(), identity).await?,
         None => OpenBackup::of_snapshot(cluster, connections, &file.path()).await?,
-    })
+    };
+    Ok(Opened { cluster, backup })
 }
 
 /// Checks whether the hosts allow a restore now, and changes nothing. Use it before you ask a person for a confirmation.
 ///
 /// # Errors
 /// The cluster can't be observed.
-pub async fn check(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<(), Refusal>> {
+pub async fn check(Opened { cluster, backup }: &Opened<'_>) -> Result<Result<(), Refusal>> {
     Ok(examine(cluster, backup).await?.map(drop))
 }
 
@@ -82,7 +99,7 @@ pub async fn check(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<(), 
 ///
 /// # Errors
 /// Another run has the lease, or a host failed. The same call continues an interrupted restore.
-pub async fn restore(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<(), Refusal>> {
+pub async fn restore(Opened { cluster, backup }: &Opened<'_>) -> Result<Result<(), Refusal>> {
     let connections = cluster.real_hosts()?;
     let mut seen = examine(cluster, backup).await?;
     if let Ok(Seen { observed, .. }) = &seen
@@ -94,7 +111,9 @@ pub async fn restore(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<()
         Ok(seen) => seen,
         Err(refusal) => return Ok(Err(refusal)),
     };
-    let plan = cluster.plan(&obstacles::after_restore(&cluster.spec, &observed, &backup.description))?;
+    let mut after = observed.clone();
+    after.observed = obstacles::after_restore(&cluster.spec, &observed, &backup.description);
+    let plan = cluster.plan(&after)?;
     if plan.standing() == Standing::Blocked {
         return Ok(Err(Refusal::Blocked(Box::new(plan))));
     }
@@ -106,7 +125,7 @@ pub async fn restore(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<()
 
 /// The state of the hosts, and the name of the etcd to restore.
 struct Seen {
-    observed: Observed,
+    observed: Observation,
     origin: EtcdOrigin,
 }
 

@@ -7,7 +7,7 @@ use std::{collections::BTreeSet, net::Ipv4Addr};
 
 use fmp_core::{
     NodeName,
-    observed::{Api, EtcdMember, Fact, Host, NodeSeen, Observed},
+    observed::{Api, EtcdMember, Fact, Host, NodeSeen, Observation, Observed},
     resource::CORDONED,
     role::paths::unit::REGISTRY,
     spec::{ApiEntrance, AppsEntrance, Node, Role, Spec},
@@ -88,6 +88,8 @@ pub struct Member {
     pub healthy: Option<bool>,
     /// The alarms that the member has raised, such as `NOSPACE`.
     pub alarms: BTreeSet<String>,
+    /// The version of etcd, such as `3.6.5`. `None` if the member has not reported it.
+    pub version: Option<String>,
 }
 
 /// The state of the API.
@@ -194,7 +196,7 @@ pub struct RunningCommand {
 
 impl Status {
     /// The status of an observed cluster.
-    pub fn new(spec: &Spec, observed: &Observed) -> Self {
+    pub fn new(spec: &Spec, observed: &Observation) -> Self {
         let running = still_running(observed);
         let mut status = Self {
             cluster: spec.name.clone(),
@@ -306,7 +308,7 @@ fn yes_or_no(fact: &Fact<bool>) -> Option<bool> {
     }
 }
 
-fn etcd(observed: &Observed) -> Etcd {
+fn etcd(observed: &Observation) -> Etcd {
     let (state, error) = answer(&observed.etcd);
     let member = |(peer_url, member): (&String, &EtcdMember)| Member {
         name: member.name.clone(),
@@ -315,6 +317,7 @@ fn etcd(observed: &Observed) -> Etcd {
         leader: member.leader,
         healthy: yes_or_no(&member.healthy),
         alarms: member.alarms.clone(),
+        version: observed.details.etcd_versions.get(peer_url).cloned(),
     };
     let members = observed.etcd.known().into_iter().flat_map(|etcd| &etcd.members);
     Etcd { state, error, members: members.map(member).collect() }

@@ -9,6 +9,7 @@ mod health;
 mod host;
 mod key_uses;
 mod object;
+mod observation;
 mod packages;
 mod pod_trust;
 mod volume;
@@ -33,6 +34,7 @@ pub use host::{
     place_of_certificate,
 };
 pub use key_uses::KeyUses;
+pub use observation::{Details, Observation};
 pub use packages::{PackageSeen, PackagesSeen};
 pub use pod_trust::PodTrust;
 use serde::{Deserialize, Serialize};
@@ -88,9 +90,9 @@ impl<T> Fact<T> {
     }
 }
 
-/// The state of all machines, hosts, of etcd and of the API at one moment.
+/// The state of all machines, hosts, of etcd and of the API at one moment. An [`Observation`] has further facts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "observation::Stored")]
 pub struct Observed {
     /// The time of the observation in seconds since 1970-01-01 UTC, by the observer's clock. The text of a plan never
     /// contains this time.
@@ -101,7 +103,7 @@ pub struct Observed {
     pub hosts: BTreeMap<NodeName, Fact<Host>>,
     /// Hosts that showed another SSH host key than the known one, each with SSH's message. Such a host may be another
     /// machine, so FMP asked it nothing.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub other_keys: BTreeMap<NodeName, String>,
     /// The state of etcd, as its members report it. The fact is `Absent` if no main node has an etcd member.
     pub etcd: Fact<Etcd>,

@@ -6,7 +6,8 @@ use super::{
     common::Common,
     paths::{self, key, unit},
     programs::AGE,
-    recipe::{Recipe, ThisNode},
+    recipe::Recipe,
+    this_node::ThisNode,
     tools,
 };
 use crate::{

@@ -8,7 +8,8 @@ use super::{
     images::ImageRegistry,
     objects,
     paths::{key, unit},
-    recipe::{Recipe, Template, ThisNode},
+    recipe::{Recipe, Template},
+    this_node::ThisNode,
 };
 use crate::{
     graph::{Added, Builder},

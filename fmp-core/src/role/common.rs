@@ -15,9 +15,6 @@ use crate::{
     spec::Spec,
 };
 
-/// The message for `expect` after a write to a `String`, which can't fail.
-pub(super) const STRING_WRITE_ERROR: &str = "writing to a String can't fail";
-
 /// The data that all nodes of a cluster have in common.
 #[derive(Debug, Clone)]
 pub(super) struct Common<'a> {

@@ -13,13 +13,14 @@ use std::{
 };
 
 use super::{
-    common::{Common, STRING_WRITE_ERROR},
+    common::Common,
     paths::{
         self, KEEPALIVED as CONFIG, READY_PORT, key,
         unit::{BALANCER, ENTRANCE as UNIT},
     },
-    recipe::{Recipe, ThisNode},
+    recipe::Recipe,
     service::{self, RESTART_DELAY, Ready, Service, ServiceKind, reload},
+    this_node::ThisNode,
 };
 use crate::{
     NodeName,
@@ -217,7 +218,7 @@ vrrp_instance {instance} {{
         instance = shared.name(),
     );
     write_peers(&mut text, &nodes_with_address, node.name);
-    writeln!(text, "    virtual_ipaddress {{\n        {address}/32 dev @LINK@\n    }}").expect(STRING_WRITE_ERROR);
+    _ = writeln!(text, "    virtual_ipaddress {{\n        {address}/32 dev @LINK@\n    }}");
     write_service_addresses(&mut text, shared.services);
     text.push_str("    track_script {\n        ready\n    }\n}\n");
     text
@@ -231,7 +232,7 @@ fn write_service_addresses(text: &mut String, ranges: &[AddressRange]) {
     }
     text.push_str("    virtual_ipaddress_excluded {\n");
     for address in ranges.iter().flat_map(|range| range.addresses()) {
-        writeln!(text, "        {address}/32 dev @LINK@").expect(STRING_WRITE_ERROR);
+        _ = writeln!(text, "        {address}/32 dev @LINK@");
     }
     text.push_str("    }\n");
 }
@@ -258,7 +259,7 @@ fn write_peers(text: &mut String, nodes_with_address: &BTreeMap<&NodeName, &Node
     }
     text.push_str("    unicast_peer {\n");
     for (_, other) in nodes_with_address.iter().filter(|(name, _)| **name != this_node) {
-        writeln!(text, "        {}", other.address).expect(STRING_WRITE_ERROR);
+        _ = writeln!(text, "        {}", other.address);
     }
     text.push_str("    }\n");
 }

@@ -14,11 +14,6 @@ use super::{
 };
 use crate::resource::{Authority, EtcdMember, Input, Resource};
 
-/// The certificate with which etcdctl connects to etcd.
-pub(super) fn client() -> Pair {
-    Pair::kubernetes("etcd/healthcheck-client")
-}
-
 /// Adds etcd to the recipe of main nodes.
 pub(super) fn add<'a>(recipe: &mut Recipe<'a>, common: &'a Common<'_>) {
     let (server, peer) = (Pair::kubernetes("etcd/server"), Pair::kubernetes("etcd/peer"));
@@ -27,12 +22,11 @@ pub(super) fn add<'a>(recipe: &mut Recipe<'a>, common: &'a Common<'_>) {
             Subject::client_and_server(node.name.as_str(), pki::local_names(node))
         });
     }
-    recipe.add_certificate(&client(), Authority::Etcd, |_| Subject::client("kube-etcd-healthcheck-client"));
+    recipe.add_certificate(&pki::etcd_client(), Authority::Etcd, |_| Subject::client("kube-etcd-healthcheck-client"));
 
     let inputs = inputs(common, &server, &peer);
-    let member = recipe.add_per_node(key::ETCD_MEMBER, |node| {
-        Resource::EtcdMember(EtcdMember { peer_url: format!("https://{}:2380", node.node.address) })
-    });
+    let member = recipe
+        .add_per_node(key::ETCD_MEMBER, |node| Resource::EtcdMember(EtcdMember { peer_url: node.node.peer_url() }));
     for input in &inputs {
         recipe.needs_path(&member, &input.path);
     }
@@ -43,7 +37,7 @@ pub(super) fn add<'a>(recipe: &mut Recipe<'a>, common: &'a Common<'_>) {
     recipe.needs(&member, &key::file(paths::STAMP));
     recipe.needs(&member, &key::artifact("etcdctl"));
     recipe.needs(&member, &key::file(tools::ETCDCTL));
-    recipe.needs_path(&member, &client().certificate);
+    recipe.needs_path(&member, &pki::etcd_client().certificate);
 }
 
 fn inputs(common: &Common<'_>, server: &Pair, peer: &Pair) -> Vec<Input> {

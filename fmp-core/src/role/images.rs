@@ -15,8 +15,9 @@ use super::{
     paths::{self, key, unit::REGISTRY as UNIT},
     pki::{Pair, Subject, local_names},
     programs::{self, REGISTRY},
-    recipe::{Recipe, ThisNode},
+    recipe::Recipe,
     service::{RESTART_DELAY, Ready, Service, ServiceKind, restart},
+    this_node::ThisNode,
 };
 use crate::{
     bundle::{Kind, Lock},

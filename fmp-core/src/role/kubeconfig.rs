@@ -4,8 +4,9 @@
 use super::{
     common::{Common, yaml_name},
     pki::{Pair, Subject},
-    recipe::{Recipe, ThisNode},
+    recipe::Recipe,
     service::{reread, restart},
+    this_node::ThisNode,
 };
 use crate::resource::{Authority, Input};
 

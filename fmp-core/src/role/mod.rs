@@ -31,6 +31,7 @@ mod service;
 mod testing;
 #[cfg(test)]
 mod tests;
+mod this_node;
 mod tools;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,7 +40,8 @@ use self::{
     cluster::{Cluster, CompiledRole},
     common::Common,
     components::Component,
-    recipe::{Recipe, ThisNode},
+    recipe::Recipe,
+    this_node::ThisNode,
 };
 pub use self::{error::LowerError, keys::encryption_keys};
 /// The shell functions that find the DNS servers which pods on a host can use. The script has to run in the root directory.

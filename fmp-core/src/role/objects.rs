@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{
     minor::{Administrator, Minor},
     paths,
-    recipe::ThisNode,
+    this_node::ThisNode,
 };
 use crate::{
     manifest,

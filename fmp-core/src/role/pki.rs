@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, net::Ipv4Addr, sync::Arc};
 
-use super::recipe::ThisNode;
+use super::this_node::ThisNode;
 use crate::{
     resource::{Authority, CertificateRequest, Usage},
     spec::Spec,
@@ -118,4 +118,9 @@ pub(super) fn apiserver_names(spec: &Spec) -> BTreeSet<String> {
         names.insert(host.parse().map_or_else(|_| dns(host), ip));
     }
     names
+}
+
+/// The certificate with which etcdctl connects to etcd.
+pub(super) fn etcd_client() -> Pair {
+    Pair::kubernetes("etcd/healthcheck-client")
 }

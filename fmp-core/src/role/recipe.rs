@@ -14,26 +14,16 @@ use std::{
 use super::{
     paths::{self, key},
     pki::{Pair, Subject},
+    this_node::ThisNode,
 };
 use crate::{
-    NodeName,
     graph::{Added, Builder},
-    net::Cidr,
     renewal::Renewal,
     resource::{
         Artifact, Authority, Certificate, Effect, File, Holding, Input, Resource, ResourceId, Text, Trust, Trusted,
     },
-    spec::{Node, SettingsVersion, Spec},
+    spec::{SettingsVersion, Spec},
 };
-
-/// The node for which a recipe's resources are created.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct ThisNode<'a> {
-    pub(super) name: &'a NodeName,
-    pub(super) node: &'a Node,
-    /// The node's part of the pod range.
-    pub(super) pods: Option<Cidr>,
-}
 
 /// The resources of a role (parts) by key, and the order between them.
 pub(super) struct Recipe<'a> {

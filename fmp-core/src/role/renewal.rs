@@ -8,7 +8,8 @@ use super::{
         self, RENEWAL as CONFIG, key,
         unit::{KUBELET, RENEWAL_JOB as JOB, RENEWAL_TIMER as TIMER},
     },
-    recipe::{Recipe, Renewed, ThisNode},
+    recipe::{Recipe, Renewed},
+    this_node::ThisNode,
 };
 use crate::{
     node::Role,

@@ -6,9 +6,9 @@
 use std::{fmt::Write as _, sync::Arc};
 
 use super::{
-    common::STRING_WRITE_ERROR,
     paths::{self, key},
-    recipe::{Recipe, ThisNode},
+    recipe::Recipe,
+    this_node::ThisNode,
 };
 use crate::resource::{Check, Effect, Input, Resource, Unit};
 
@@ -185,7 +185,7 @@ impl Service<'_> {
 pub(super) fn stamp_command<'i>(unit: &str, inputs: impl IntoIterator<Item = &'i Input>) -> String {
     let mut command = format!("/bin/sh {} {unit}", paths::STAMP);
     for input in inputs {
-        write!(command, " \\\n    {}", input.path).expect(STRING_WRITE_ERROR);
+        _ = write!(command, " \\\n    {}", input.path);
     }
     command
 }

@@ -3,12 +3,11 @@
 
 use super::{
     common::Common,
-    etcd,
     kubeconfig::Client,
     minor::Administrator,
     objects::CLUSTER_ADMINS,
     paths,
-    pki::{Pair, Subject},
+    pki::{self, Pair, Subject},
     recipe::Recipe,
 };
 use crate::resource::Authority;
@@ -71,7 +70,7 @@ fn super_admin() -> Client {
 }
 
 fn etcdctl_environment(common: &Common<'_>) -> String {
-    let Pair { certificate, key } = etcd::client();
+    let Pair { certificate, key } = pki::etcd_client();
     let trust = common.trusted(Authority::Etcd);
     format!(
         "\

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, fmt::Write as _, net::Ipv4Addr};
 
+use bech32::{Bech32, primitives::decode::CheckedHrpstring};
 use strum::{VariantArray, VariantNames};
 use toml::Spanned;
 
@@ -385,29 +386,12 @@ fn recipient(written: Spanned<String>) -> Read<String> {
         };
     }
     match text.rsplit_once('1') {
-        Some(("age", _)) if has_checksum(&text) => Ok(text),
+        Some(("age", _)) if CheckedHrpstring::new::<Bech32>(&text).is_ok() => Ok(text),
         Some(("age", _)) => {
             bad("a character of this key is wrong or missing", "copy the whole key, from `age1` to its end")
         }
         _ => bad("this is not a public key of age", "write `age1…` as `age-keygen` prints it, or an SSH public key"),
     }
-}
-
-/// Whether the checksum at the end of a text in Bech32 is right
-/// ([rules](https://github.com/bitcoin/bips/blob/master/bip-0173.mediawiki)).
-fn has_checksum(text: &str) -> bool {
-    const ALPHABET: &[u8] = b"qpzry9x8gf2tvdw0s3jn54khce6mua7l";
-    const GENERATOR: [u32; 5] = [0x3b6a_57b2, 0x2650_8e6d, 0x1ea1_19fa, 0x3d42_33dd, 0x2a14_62b3];
-    let Some((prefix, data)) = text.rsplit_once('1') else { return false };
-    let value = |c: u8| ALPHABET.iter().zip(0_u32..).find(|(known, _)| **known == c).map(|(_, value)| value);
-    let Some(data) = data.bytes().map(value).collect::<Option<Vec<u32>>>() else { return false };
-    let add = |sum: u32, value: u32| {
-        let (top, shifted) = (sum >> 25, ((sum & 0x01ff_ffff) << 5) ^ value);
-        let parts = GENERATOR.iter().zip(0..).filter(|(_, bit)| (top >> bit) & 1 == 1);
-        parts.fold(shifted, |sum, (part, _)| sum ^ part)
-    };
-    let prefix = || prefix.bytes().map(u32::from);
-    prefix().map(|c| c >> 5).chain([0]).chain(prefix().map(|c| c & 31)).chain(data).fold(1, add) == 1
 }
 
 /// Directories that are empty after a reboot, or that contain no files on a disk.

@@ -85,6 +85,11 @@ pub struct SshOptions {
 }
 
 impl Node {
+    /// The peer URL of a main's etcd member. etcd knows a member by this URL, even before the member has a name.
+    pub fn peer_url(&self) -> String {
+        crate::etcd::peer_url(self.address)
+    }
+
     /// The virtual machine that FMP creates for the node. `None` if the node is no virtual machine.
     pub fn virtual_machine(&self) -> Option<VirtualMachine> {
         match self.machine {

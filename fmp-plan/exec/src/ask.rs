@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use fmp_core::{
-    Digest, NodeName,
+    NodeName,
     graph::Desired,
     resource::{KeyKind, PackageSource, Resource, Scope, Way, programs},
     role::{
@@ -42,7 +42,7 @@ pub fn questions(spec: &Spec, desired: &Desired) -> Questions {
         let units = UNITS_OF_OPTIONAL_SECTIONS.map(Arc::from).into();
         let mut host = HostQuestions { main: node.role == Role::Main, units, ..HostQuestions::default() };
         if host.main {
-            host.files.extend(files_about_keys(spec).map(|path| (path.into(), Digest::of(""))));
+            files_about_keys(spec).for_each(|path| host.ask_for_text(path));
         }
         questions.hosts.insert(name.clone(), host);
     }

@@ -14,7 +14,7 @@ use async_trait::async_trait;
 use fmp_core::{
     Digest, NodeName,
     check::{TrialResults, Trials},
-    observed::{Fact, Machine, Observed},
+    observed::{Fact, Machine, Observation, Observed},
     paths::{ENCRYPTION_KEYS, start_record, unit::APISERVER},
     resource::{Check, Filesystem, Holding, KeyKind, VirtualMachine},
 };
@@ -51,6 +51,11 @@ pub trait Provider: Send + Sync {
     /// Answers each question with a fact, and changes nothing. If the provider can't find out a fact, the fact is
     /// [`Fact::Unknown`].
     fn observe<'a>(&'a self, cx: &'a Context, ask: &'a Questions) -> Task<'a, Observed>;
+
+    /// Like [`observe`](Self::observe), and also returns the details that the provider knows. By default there are none.
+    fn observe_in_detail<'a>(&'a self, cx: &'a Context, ask: &'a Questions) -> Task<'a, Observation> {
+        Box::pin(async { self.observe(cx, ask).await.into() })
+    }
 
     /// Checks that the host is in the state that the step expects, and makes the change, both in one command.
     ///
@@ -276,6 +281,13 @@ pub struct HostQuestions {
     pub sysctls: BTreeSet<String>,
     /// Numbers of TCP ports.
     pub ports: BTreeSet<u16>,
+}
+
+impl HostQuestions {
+    /// Asks for the text of a file, whatever it is. Only an empty file is reported without its text.
+    pub fn ask_for_text(&mut self, path: impl Into<Arc<str>>) {
+        self.files.insert(path.into(), Digest::of(""));
+    }
 }
 
 /// The doctor's questions for one host. The host also reports its network interfaces and routes.

@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 
 use fmp_core::{
-    NodeName,
+    NodeName, etcd,
     observed::{Fact, FileSeen, NodeSeen, Observed},
     resource::File,
     role::paths::{BALANCER_CONFIG, KEEPALIVED},
@@ -143,7 +143,7 @@ fn unlisted_node_in_cluster(spec: &Spec, observed: &Observed, named: &NamedNode<
     let has_address = |seen: &NodeSeen| seen.address.is_some_and(|own| own.to_string() == named.address);
     let is_named = |(name, seen): &(&String, &NodeSeen)| named.name == Some(name.as_str()) || has_address(seen);
     let node = unnamed_nodes(spec, observed).find(is_named).map(|(name, _)| name.clone());
-    let url = format!("https://{}:2380", named.address);
+    let url = etcd::peer_url(named.address);
     let member = || unnamed_members(spec, observed).find(|(known, _)| **known == url);
     Ok(node.or_else(|| member().map(|(_, member)| member.name.clone())))
 }

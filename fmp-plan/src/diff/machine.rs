@@ -15,7 +15,6 @@ use crate::{
     action::Action,
     fact::FactKey,
     plan::{Reason, Verb},
-    safety,
 };
 
 pub(super) fn delta(sides: Sides<'_>, host: &HostView<'_>) -> Delta {
@@ -88,7 +87,7 @@ fn obstacle_of_used_address(sides: Sides<'_>, name: &NodeName, node: &Node) -> O
         };
         return Some(format!("no other machine has its address {address}: the machine of {owner} has it; {way_out}"));
     }
-    let member = sides.observed.etcd.known()?.members.get(&safety::peer_url(node))?;
+    let member = sides.observed.etcd.known()?.members.get(&node.peer_url())?;
     (member.healthy == Fact::Known(true)).then(|| {
         format!(
             "no other machine has its address {address}: a member of etcd answers there; write its table back, or {new}"
@@ -99,7 +98,7 @@ fn obstacle_of_used_address(sides: Sides<'_>, name: &NodeName, node: &Node) -> O
 /// Returns another node whose machine exists and has the address of `node`.
 fn owner_of_address<'a>(sides: Sides<'a>, name: &NodeName, node: &Node) -> Option<&'a NodeName> {
     let observed = sides.observed;
-    let member = observed.etcd.known().and_then(|etcd| etcd.members.get(&safety::peer_url(node)));
+    let member = observed.etcd.known().and_then(|etcd| etcd.members.get(&node.peer_url()));
     let has_address = |other: &NodeName| {
         if let Some(host) = observed.host(other) {
             return host.facts.addresses.contains(&node.address);

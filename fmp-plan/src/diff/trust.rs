@@ -251,9 +251,8 @@ fn is_cluster_lost(spec: &Spec, observed: &Observed) -> bool {
 fn host_with_signed_certificate<'a>(desired: &'a Desired, observed: &Observed, what: Holding) -> Option<&'a NodeName> {
     desired.iter().find_map(|(_, id, resource)| {
         let (Scope::Node(node), Resource::Certificate(wanted)) = (&id.scope, resource) else { return None };
-        let is_there =
-            || matches!(observed.host(node)?.certificates.get(&*wanted.path)?, Fact::Known(_)).then_some(node);
-        if wanted.request.signer.holding() == what { is_there() } else { None }
+        let is_signed = wanted.request.signer.holding() == what;
+        (is_signed && observed.host(node)?.certificates.get(&*wanted.path)?.known().is_some()).then_some(node)
     })
 }
 

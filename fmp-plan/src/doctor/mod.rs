@@ -29,7 +29,7 @@ mod zombies;
 
 use fmp_core::{
     Finding, NodeName, Severity, check,
-    observed::{Observed, UnitSeen},
+    observed::{Details, Observation, Observed, UnitSeen},
     spec::Spec,
 };
 use serde::{Deserialize, Serialize};
@@ -202,7 +202,16 @@ pub enum Fix {
 
 /// Returns all problems of a cluster, errors first.
 pub fn diagnose(spec: &Spec, observed: &Observed, plan: &Plan) -> Vec<Problem> {
-    let cluster = Cluster { spec, observed, plan, findings: check::all(spec, observed) };
+    find_problems(spec, observed, &Details::default(), plan)
+}
+
+/// Like [`diagnose`], and also finds the problems that only the details of an observation show.
+pub fn diagnose_in_detail(spec: &Spec, observation: &Observation, plan: &Plan) -> Vec<Problem> {
+    find_problems(spec, observation, &observation.details, plan)
+}
+
+fn find_problems(spec: &Spec, observed: &Observed, details: &Details, plan: &Plan) -> Vec<Problem> {
+    let cluster = Cluster { spec, observed, details, plan, findings: check::all(spec, observed) };
     let mut problems = etcd::problems(&cluster);
     problems.extend(node::api_problems(&cluster));
     problems.extend(entrance::problems(&cluster));
@@ -217,6 +226,7 @@ pub fn diagnose(spec: &Spec, observed: &Observed, plan: &Plan) -> Vec<Problem> {
     problems.extend(names::problems(&cluster));
     problems.extend(network::mtu_problems(&cluster));
     problems.extend(versions::version_skew_problem(&cluster));
+    problems.extend(versions::etcd_version_problem(&cluster));
     problems.extend(zombies::problems(&cluster));
     problems.extend(unseen::of_cluster(&cluster));
     for name in spec.nodes.keys() {
@@ -241,6 +251,7 @@ fn sort_key(problem: &Problem) -> (bool, &str, Kind, &str) {
 struct Cluster<'a> {
     spec: &'a Spec,
     observed: &'a Observed,
+    details: &'a Details,
     plan: &'a Plan,
     /// Requirements of the profile that hosts do not meet.
     findings: Vec<Finding>,

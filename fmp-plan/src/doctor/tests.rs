@@ -8,12 +8,12 @@ mod settings;
 
 use fmp_core::{
     KubeVersion, Severity, bundle,
-    observed::{Fact, Machine, PodSeen},
+    observed::{Fact, Machine, Observation, PodSeen},
     resource::CORDONED,
     spec::{ApiEntrance, AppsAddress, AppsEntrance, Environment, SharedAddress},
 };
 
-use super::{Fix, Kind, Problem, diagnose};
+use super::{Fix, Kind, Problem, diagnose, diagnose_in_detail};
 use crate::testing::{Lab, node};
 
 const KUBELET: &str = "kubelet.service";
@@ -493,6 +493,19 @@ fn a_kubelet_of_another_minor_is_found() {
         lab.api().nodes.get_mut("work-1").unwrap().kubelet_version = format!("v{older}");
     });
     check(&lab, &[("work-1", Kind::VersionSkew, false)]);
+}
+
+#[test]
+fn members_of_etcd_with_different_minors_are_found() {
+    let lab = Lab::settled(3, 2);
+    let kinds = |versions: [&str; 3]| -> Vec<Kind> {
+        let mut observation = Observation::from(lab.seen.clone());
+        let urls = lab.spec.mains().map(|(_, main)| main.peer_url());
+        observation.details.etcd_versions = urls.zip(versions.map(str::to_owned)).collect();
+        diagnose_in_detail(&lab.spec, &observation, &lab.plan()).iter().map(|problem| problem.kind).collect()
+    };
+    assert_eq!(kinds(["3.5.21", "3.5.26", "3.5.26"]), []);
+    assert_eq!(kinds(["3.5.26", "3.6.5", "3.6.5"]), [Kind::VersionSkew]);
 }
 
 #[test]

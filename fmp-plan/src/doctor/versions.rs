@@ -1,6 +1,8 @@
-//! Finds kubelets that are not upgraded yet, and components whose versions Kubernetes does not support together.
+//! Finds kubelets and members of etcd that are not upgraded yet, and components whose versions Kubernetes does not support together.
 
-use fmp_core::{NodeName, Severity, check, observed::NodeSeen};
+use std::collections::BTreeSet;
+
+use fmp_core::{NodeName, Severity, check, observed::NodeSeen, paths::unit::ETCD};
 
 use super::{Cluster, Kind, Problem, starts};
 use crate::{Step, safety};
@@ -31,6 +33,24 @@ pub(super) fn version_skew_problem(cluster: &Cluster<'_>) -> Option<Problem> {
         evidence: broken.into_iter().map(|demand| format!("required: {demand}")).collect(),
         cause: "their hosts did not answer during an upgrade, or a version was changed by hand".to_owned(),
         fix: cluster.fix(raises, waits, by_hand),
+    })
+}
+
+/// Reports members of etcd with different minor versions. etcd allows that only during an upgrade.
+pub(super) fn etcd_version_problem(cluster: &Cluster<'_>) -> Option<Problem> {
+    let versions = &cluster.details.etcd_versions;
+    let minors: BTreeSet<Vec<&str>> = versions.values().map(|version| version.split('.').take(2).collect()).collect();
+    let waits = |what: &str| what.ends_with(&format!("/unit/{ETCD}"));
+    let by_hand =
+        || "compare the versions with `fmp bundle list`, and read `journalctl -u etcd.service` on the mains".to_owned();
+    (minors.len() > 1).then(|| Problem {
+        subject: check::CLUSTER.to_owned(),
+        kind: Kind::VersionSkew,
+        severity: Severity::Warning,
+        what: "the members of etcd run different minor versions".to_owned(),
+        evidence: versions.iter().map(|(url, version)| format!("{url} runs {version}")).collect(),
+        cause: "an upgrade is not finished, or a main did not answer during it".to_owned(),
+        fix: cluster.fix(|step| starts(step, None, ETCD), waits, by_hand),
     })
 }
 

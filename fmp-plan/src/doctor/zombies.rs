@@ -10,7 +10,6 @@ use super::{Cluster, Fix, Kind, Problem, unit_state};
 use crate::{
     Step,
     diff::{unnamed_members, unnamed_nodes},
-    safety,
 };
 
 /// Reports commands that an earlier or current run of `fmp` started on a host and that still run.
@@ -42,7 +41,7 @@ pub(super) fn problems(cluster: &Cluster<'_>) -> Vec<Problem> {
 /// Reports a machine that has left the cluster (it has no Node and no etcd member), but still runs units of FMP.
 fn returned_machine_problem(cluster: &Cluster<'_>, name: &NodeName) -> Option<Problem> {
     let api = cluster.observed.api.known()?;
-    let url = safety::peer_url(&cluster.spec.retired[name]);
+    let url = cluster.spec.retired[name].peer_url();
     let is_member = cluster.observed.etcd.known().is_none_or(|etcd| etcd.members.contains_key(&url));
     if is_member || api.nodes.contains_key(name.as_str()) {
         return None;

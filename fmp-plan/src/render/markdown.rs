@@ -6,8 +6,9 @@
 use std::fmt::Write as _;
 
 use super::{
+    line::write_line,
     summary::{self, TextContext},
-    text::{counts, step_groups, write_line},
+    text::{counts, step_groups},
     words::Words,
 };
 use crate::{Plan, plan::FORMATS};

@@ -6,6 +6,7 @@
 mod dot;
 mod fold;
 mod format1;
+mod line;
 mod markdown;
 mod order;
 mod step;

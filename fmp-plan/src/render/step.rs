@@ -2,7 +2,7 @@
 
 use fmp_core::resource::PackageFile;
 
-use super::{text::write_line, words};
+use super::{line::write_line, words};
 use crate::{
     Action, Step,
     action::{DiskBefore, GroupWrite, PackageInstall},

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use fmp_core::{NodeName, resource::Capability};
 
-use super::text::write_line;
+use super::line::write_line;
 use crate::{
     Action, Plan, Step,
     action::{Evict, UnitBefore},

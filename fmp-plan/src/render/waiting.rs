@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
-use super::text::write_line;
+use super::line::write_line;
 use crate::plan::Waiting;
 
 /// Writes the waiting changes. A change that waits alone gets one line. Changes that wait for the same condition are listed

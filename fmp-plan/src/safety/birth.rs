@@ -14,8 +14,6 @@ use fmp_core::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::peer_url;
-
 /// The decision whether an empty etcd may be started.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Birth {
@@ -131,7 +129,7 @@ pub fn permit_birth(
         return Ok(());
     }
     if let Fact::Known(etcd) = &observed.etcd {
-        let member_of_node = spec.nodes.get(node).and_then(|main| etcd.members.get(&peer_url(main)));
+        let member_of_node = spec.nodes.get(node).and_then(|main| etcd.members.get(&main.peer_url()));
         let is_awaited = member_of_node.is_some_and(|member| !member.started && !member.learner);
         return if is_awaited { Ok(()) } else { Err(format!("{node} joins the etcd that answers")) };
     }

@@ -17,7 +17,7 @@ use fmp_core::{
     spec::{Role, Spec},
 };
 
-use super::{authorities, peer_url, settings};
+use super::{authorities, settings};
 use crate::plan::Waiting;
 
 /// Returns the consents by which settings change.
@@ -48,7 +48,7 @@ pub(crate) fn judge(spec: &Spec, desired: &Desired, observed: &Observed) -> Resu
 fn refused_main_roles(spec: &Spec, observed: &Observed) -> Vec<Waiting> {
     let Fact::Known(etcd) = &observed.etcd else { return Vec::new() };
     let nodes_of_other_roles = spec.nodes.iter().filter(|(_, node)| node.role != Role::Main);
-    let votes = nodes_of_other_roles.filter(|(_, node)| etcd.members.contains_key(&peer_url(node)));
+    let votes = nodes_of_other_roles.filter(|(_, node)| etcd.members.contains_key(&node.peer_url()));
     let waiting = |(name, _): (&NodeName, _)| Waiting {
         what: name.to_string(),
         until: format!(
@@ -104,7 +104,7 @@ fn role_in_use(observed: &Observed, name: &NodeName, wanted: Role) -> Option<Rol
 fn refused_address_changes(spec: &Spec, observed: &Observed) -> Vec<Waiting> {
     let Fact::Known(etcd) = &observed.etcd else { return Vec::new() };
     let moved = spec.mains().filter_map(|(name, node)| {
-        let wanted_url = peer_url(node);
+        let wanted_url = node.peer_url();
         // A machine that got another address does not answer at the address that etcd knows, but still has its data.
         let has_data = observed.host(name).is_some_and(|host| host.etcd_data);
         let mut lives = etcd.members.iter().filter(|(_, member)| has_data || member.healthy == Fact::Known(true));

@@ -40,7 +40,7 @@ pub(crate) use foreign::foreign;
 pub(crate) use keys::{KeyObstacle, KeyVerdict, facts_about_keys, judge_keys, needed_by_secrets, running_keys};
 pub(crate) use lasting::judge as judge_settings;
 pub(crate) use nodes::{Nodes, evictable, eviction_agreed, max_unavailable};
-pub(crate) use quorum::{owner, peer_url};
+pub(crate) use quorum::owner;
 pub(crate) use skew::{Versions, versions_used};
 pub use skew::{begins_minor_upgrade, broken_skew};
 pub use survivor::permit_continuation;

@@ -9,20 +9,15 @@ use fmp_core::{
     NodeName,
     observed::{Etcd, Fact},
     resource::Capability,
-    spec::{Node, Spec},
+    spec::Spec,
 };
 
 use super::verdict::{Ground, Health, Unseen};
 
-/// The peer URL of a main's member. etcd knows a member by this URL, even before the member has a name.
-pub(crate) fn peer_url(main: &Node) -> String {
-    format!("https://{}:2380", main.address)
-}
-
 /// The main whose member has the peer URL `url`. The main may be retired.
 pub(crate) fn owner<'a>(spec: &'a Spec, url: &str) -> Option<&'a NodeName> {
     let mut mains = spec.mains().chain(&spec.retired);
-    mains.find(|(_, main)| peer_url(main) == url).map(|(name, _)| name)
+    mains.find(|(_, main)| main.peer_url() == url).map(|(name, _)| name)
 }
 
 /// The voters that etcd itself lists, by the name of the node that each runs on. A voter whose address belongs to no

@@ -168,7 +168,7 @@ impl Versions {
         // The parts of a retired node count as long as they run. If a retired main does not answer, its apiserver may
         // still run, and counts while etcd has the main as a member and the machine is not known to be destroyed.
         for (name, node) in &spec.retired {
-            let votes = observed.etcd.known().is_some_and(|etcd| etcd.members.contains_key(&safety::peer_url(node)));
+            let votes = observed.etcd.known().is_some_and(|etcd| etcd.members.contains_key(&node.peer_url()));
             for rule in &RULES {
                 let fact = match observed.hosts.get(name) {
                     Some(Fact::Known(host)) => version_of_unit(host, rule, || None),

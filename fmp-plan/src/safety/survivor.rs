@@ -15,7 +15,6 @@ use fmp_core::{
 use super::{
     ETCD,
     birth::{etcd_name, signs, unnamed_machine},
-    peer_url,
 };
 
 /// The ways in which an etcd that does not answer can recover.
@@ -207,7 +206,7 @@ pub fn permit_continuation(
 ) -> Result<(), String> {
     if let Fact::Known(etcd) = &observed.etcd {
         // An earlier attempt of the same step has started this etcd.
-        let is_only_member = spec.nodes.get(node).is_some_and(|main| etcd.members.keys().eq([&peer_url(main)]));
+        let is_only_member = spec.nodes.get(node).is_some_and(|main| etcd.members.keys().eq([&main.peer_url()]));
         return if is_only_member { Ok(()) } else { Err(format!("{node} belongs to the etcd that answers")) };
     }
     match outlook_with_new_machines(spec, observed, new) {

@@ -10,7 +10,7 @@ use fmp_core::{
     spec::Spec,
 };
 
-use super::quorum::{owner, peer_url};
+use super::quorum::owner;
 
 /// Returns what has to happen before keys of this kind may be replaced, if such a machine has some.
 pub(crate) fn unmanaged_machine(spec: &Spec, observed: &Observed, kind: KeyKind) -> Option<String> {
@@ -25,7 +25,7 @@ fn unmanaged_member(spec: &Spec, observed: &Observed) -> Option<String> {
         Fact::Absent => return None,
         Fact::Unknown(why) => return Some(format!("etcd says which members it has: {why}")),
     };
-    let is_managed = |url: &str| spec.mains().any(|(_, main)| peer_url(main) == url);
+    let is_managed = |url: &str| spec.mains().any(|(_, main)| main.peer_url() == url);
     let (url, member) = members.iter().find(|(url, _)| !is_managed(url))?;
     if let Some(retired) = owner(spec, url) {
         return Some(format!("{retired} has left etcd"));

@@ -49,7 +49,7 @@ pub(super) fn settled(spec: &Spec, desired: &Desired) -> Observed {
             host.units.insert(unit.name.to_string(), Fact::Known(running_unit(Stamp(stamp))));
         }
     }
-    let members = spec.mains().map(|(name, main)| (format!("https://{}:2380", main.address), member(name)));
+    let members = spec.mains().map(|(name, main)| (main.peer_url(), member(name)));
     let ready = spec.mains().map(|(name, _)| (name.clone(), Fact::Known(true))).collect();
     Observed {
         now: 0,

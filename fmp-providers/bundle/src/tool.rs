@@ -168,6 +168,18 @@ fn tail(text: &str) -> String {
     lines[lines.len().saturating_sub(TAIL_LINES)..].join("\n")
 }
 
+/// The time limit for a program that replaces FMP's own client. 130 MB, the size of the largest release file, take this long at
+/// 0.6 Mbit/s.
+const CURL_LIMIT: Duration = Duration::from_mins(30);
+
+/// Downloads a file to `path` with `program`, which takes curl's arguments.
+pub(crate) fn curl(program: &Path, url: &str, path: &Path) -> Result<(), ToolError> {
+    let mut curl = Command::new(program);
+    curl.args(["--fail", "--location", "--silent", "--show-error", "--proto", "=https", "--tlsv1.2"]);
+    curl.args(["--retry", "3", "--connect-timeout", "20", "--output"]).arg(path).arg("--").arg(url);
+    run(&mut curl, CURL_LIMIT).map(drop)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

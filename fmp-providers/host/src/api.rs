@@ -164,23 +164,23 @@ impl Api {
         self.receive(request.header("content-type", "application/json").send(&body))?.object()
     }
 
-    fn receive(&self, answer: Result<Response<Body>, ureq::Error>) -> Result<Answer, Problem> {
+    fn receive(&self, answer: Result<Response<Body>, ureq::Error>) -> Result<ApiResponse, Problem> {
         let unavailable = |error: ureq::Error| {
             Problem::new(ProblemKind::Unavailable, format!("the API at {} does not answer: {error}", self.server))
         };
         let mut answer = answer.map_err(unavailable)?;
         let body = answer.body_mut().with_config().limit(ANSWER_BYTES).read_to_vec().map_err(unavailable)?;
-        Ok(Answer { status: answer.status().as_u16(), body })
+        Ok(ApiResponse { status: answer.status().as_u16(), body })
     }
 }
 
 /// An answer of the API.
-struct Answer {
+struct ApiResponse {
     status: u16,
     body: Vec<u8>,
 }
 
-impl Answer {
+impl ApiResponse {
     fn successful(self) -> Result<Vec<u8>, Problem> {
         if (200..300).contains(&self.status) { Ok(self.body) } else { Err(problem(self.status, &self.body)) }
     }

@@ -52,7 +52,7 @@ impl Arguments {
     /// Whether the flag `name`, an argument without a value, is given.
     pub(crate) fn flag(&mut self, name: &str) -> Result<bool, Problem> {
         match self.0.remove(name) {
-            Some(values) if !values.is_empty() => Err(Problem::usage(format!("--{name} has no value"))),
+            Some(values) if !values.is_empty() => Err(Problem::usage(format!("--{name} takes no value"))),
             found => Ok(found.is_some()),
         }
     }

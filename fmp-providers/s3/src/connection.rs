@@ -66,7 +66,7 @@ impl<'a> Request<'a> {
 
 /// The storage's answer to a successful request.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct StorageResponse {
     /// The header `ETag`.
     pub(crate) tag: Option<String>,
     pub(crate) body: Vec<u8>,
@@ -109,7 +109,7 @@ impl Connection {
     }
 
     /// Sends a request until it succeeds, fails permanently, or has used up its time for retries.
-    pub(crate) fn send(&self, request: &Request<'_>) -> Result<Answer, StorageError> {
+    pub(crate) fn send(&self, request: &Request<'_>) -> Result<StorageResponse, StorageError> {
         let digests = request.content.digests()?;
         let (mut pause, mut waited) = (FIRST_PAUSE, Duration::ZERO);
         loop {
@@ -126,7 +126,7 @@ impl Connection {
 
     /// Sends a request once, and follows redirections. Each address is used for this request only, as Amazon
     /// [demands](https://docs.aws.amazon.com/AmazonS3/latest/userguide/Redirects.html).
-    fn send_once(&self, request: &Request<'_>, digests: &Digests) -> Result<Answer, StorageError> {
+    fn send_once(&self, request: &Request<'_>, digests: &Digests) -> Result<StorageResponse, StorageError> {
         let mut address = self.address(request);
         for _ in 0..REDIRECTS {
             let answer = self.send_to(&address, request, digests)?;
@@ -216,7 +216,7 @@ fn read(
     address: &Address,
     request: &Request<'_>,
     mut answer: http::Response<ureq::Body>,
-) -> Result<Answer, StorageError> {
+) -> Result<StorageResponse, StorageError> {
     let status = answer.status().as_u16();
     let is_done = (200..300).contains(&status);
     let wanted = request.range.map(|(begin, end)| end - begin).filter(|_| is_done);
@@ -232,7 +232,7 @@ fn read(
         None if body.windows(7).any(|text| text == b"<Error>") => {
             Err(answer::refusal(status, &String::from_utf8_lossy(&body)))
         }
-        _ => Ok(Answer { tag, body }),
+        _ => Ok(StorageResponse { tag, body }),
     }
 }
 

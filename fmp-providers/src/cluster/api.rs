@@ -11,17 +11,12 @@ use fmp_core::{
 use fmp_exec::{ExtraQuestions, Questions};
 use serde::Deserialize;
 
-use super::{Answers, Unanswered, health, objects, pods, script::Script, workloads};
+use super::{
+    Answers, health, objects, pods,
+    script::{List, PORT, Script, list},
+    workloads,
+};
 use crate::transport::quote;
-
-/// The port of every apiserver.
-pub(crate) const PORT: u16 = 6443;
-
-/// The label of every object that FMP applies.
-pub(crate) const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
-
-/// The annotation with the digest of the applied manifest.
-pub(crate) const DIGEST: &str = "fmp.io/digest";
 
 /// The annotation with the cluster's id. Only the object [`IDENTITY`] has this annotation.
 pub(crate) const CLUSTER_ID: &str = "fmp.io/cluster-id";
@@ -46,17 +41,6 @@ pub(super) fn add_questions(script: &mut Script<'_>, ask: &Questions) {
         ExtraQuestions::Ailments => script.add(&(pods::question() + &health::questions())),
         ExtraQuestions::Workloads => script.add(&workloads::questions()),
     }
-}
-
-/// Returns the line of the probe script that reads parts of objects. `what` has the arguments of `kubectl get`, `words` the
-/// output format.
-pub(super) fn get(name: &str, what: &str, words: &str) -> String {
-    format!("api {name} 127.0.0.1:{PORT} get {what} -o {}\n", quote(words))
-}
-
-#[derive(Debug, Deserialize)]
-pub(super) struct List<T> {
-    pub(super) items: Vec<T>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -179,11 +163,6 @@ fn policies(answers: &Answers, ask: &Questions) -> Fact<BTreeSet<String>> {
     let name = |policy: Policy| format!("{}/{}", policy.metadata.namespace, policy.metadata.name);
     list(answers, "policies")
         .map_or_else(Fact::Unknown, |policies| Fact::Known(policies.items.into_iter().map(name).collect()))
-}
-
-pub(super) fn list<T: for<'de> Deserialize<'de>>(answers: &Answers, question: &str) -> Result<List<T>, String> {
-    let text = answers.get(question).map_err(|Unanswered { why, .. }| why)?;
-    serde_json::from_str(text).map_err(|error| format!("the API's answer about {question} can't be read: {error}"))
 }
 
 fn seen(node: Node) -> NodeSeen {

@@ -48,6 +48,7 @@ struct EndpointStatus {
 #[derive(Debug, Deserialize)]
 struct Status {
     header: Header,
+    version: Option<String>,
     #[serde(default)]
     leader: u64,
     #[serde(rename = "dbSize")]
@@ -106,6 +107,16 @@ pub(super) fn read(answers: &Answers) -> Fact<Etcd> {
         leader.alarms.extend(left.map(|(_, alarm)| format!("{alarm}{OF_REMOVED_MEMBER}")));
     }
     Fact::Known(Etcd { cluster_id: format!("{:x}", list.header.cluster_id), members })
+}
+
+/// The version of each member that has reported its status, by the member's peer URL.
+pub(super) fn versions(answers: &Answers, etcd: &Fact<Etcd>) -> BTreeMap<String, String> {
+    let version = |EndpointStatus { status }| {
+        let id = format!("{:x}", status.header.member_id);
+        let (url, _) = etcd.known()?.members.iter().find(|(_, member)| member.id == id)?;
+        Some((url.clone(), status.version?))
+    };
+    parse(answers, "status").into_iter().filter_map(version).collect()
 }
 
 fn parse<T: for<'de> Deserialize<'de>>(answers: &Answers, question: &str) -> Vec<T> {
@@ -193,6 +204,17 @@ mod tests {
         let seen = read(&answers(&[("members", 0, members), ("status", 1, status), ("health", 1, health)]));
         let members = seen.known().unwrap().members.values();
         members.map(|member| (member.name.clone(), member.healthy.clone(), member.alarms.len())).collect()
+    }
+
+    #[test]
+    fn only_members_that_report_their_status_have_a_version() {
+        let members = include_str!("../../../fixtures/etcdctl/members.json");
+        let status = include_str!("../../../fixtures/etcdctl/status-alarm.json");
+        let answered = answers(&[("members", 0, members), ("status", 0, status)]);
+        let etcd = read(&answered);
+        let expected = etcd.known().unwrap().members.keys().map(|url| (url.clone(), "3.5.21".to_owned()));
+        assert_eq!(versions(&answered, &etcd), expected.collect());
+        assert_eq!(versions(&answers(&[("members", 0, members)]), &etcd), BTreeMap::new());
     }
 
     #[test]

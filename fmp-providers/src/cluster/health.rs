@@ -6,7 +6,7 @@
 use fmp_core::observed::{ApiHealth, BudgetSeen, EndpointSeen, Fact, LeaseSeen, LoadBalancerSeen};
 use time::{Date, Month};
 
-use super::{Answers, Unanswered, api::get};
+use super::{Answers, Unanswered, script::get};
 
 /// The name of the question for the main's clock.
 const CLOCK: &str = "clock";

@@ -17,7 +17,8 @@ mod trust;
 pub(crate) mod upgrade;
 mod workloads;
 
-pub(crate) use api::{CLUSTER_ID, DIGEST, MANAGED_BY};
+pub(crate) use api::CLUSTER_ID;
+pub(crate) use objects::{DIGEST, MANAGED_BY};
 pub(crate) use stored::{STORED_SECRETS, beginning as beginning_of_secrets};
 
 use std::{collections::BTreeMap, fmt::Write as _};
@@ -51,39 +52,32 @@ pub(crate) struct Seen {
     pub(crate) etcd: Fact<Etcd>,
     /// The state of the Kubernetes API.
     pub(crate) api: Fact<Api>,
+    /// The version of each member of etcd, by its peer URL.
+    pub(crate) etcd_versions: BTreeMap<String, String>,
+    /// Whether the apiserver of each main is ready, as other mains see it.
+    ready: BTreeMap<NodeName, Fact<bool>>,
 }
 
 /// A main and its host.
 type Main<'a> = (&'a NodeName, &'a Managed);
 
-/// The answers of one main about etcd, the API, and the apiservers of other mains.
-struct Answer {
-    etcd: Fact<Etcd>,
-    api: Fact<Api>,
-    ready: BTreeMap<NodeName, Fact<bool>>,
-}
-
-impl From<Answer> for Seen {
-    fn from(Answer { etcd, api, .. }: Answer) -> Self {
-        Self { etcd, api }
-    }
-}
-
 /// Asks the first main everything. Asks the other mains if the first main does not know the state of etcd or of the API. `program` is the
 /// path of `fmp-host` on the mains.
 pub(crate) async fn observe(mains: &[Main<'_>], questions: &Questions, program: Option<&str>) -> Seen {
-    let Some((first, others)) = mains.split_first() else { return unknown("there is no main to ask").into() };
+    let Some((first, others)) = mains.split_first() else { return unknown("there is no main to ask") };
     let witness = others.first().unwrap_or(first);
-    let (answer, witnessed) =
+    let (mut seen, witnessed) =
         tokio::join!(ask_main(first, mains, questions, program), ask_readiness(witness, first, program));
-    let mut seen = Seen { etcd: answer.etcd, api: answer.api };
-    let mut ready = answer.ready;
+    let mut ready = std::mem::take(&mut seen.ready);
     merge(&mut ready, witnessed);
     if seen.etcd.known().is_none() || seen.api.known().is_none() {
         // FMP asks the remaining mains one after another. A cluster has few mains, so this is slow only if several mains do not
         // answer.
         for main in others {
             let answer = ask_main(main, mains, questions, program).await;
+            if seen.etcd.known().is_none() {
+                seen.etcd_versions = answer.etcd_versions;
+            }
             prefer_known(&mut seen.etcd, answer.etcd);
             prefer_known(&mut seen.api, answer.api);
             merge(&mut ready, answer.ready);
@@ -97,7 +91,7 @@ pub(crate) async fn observe(mains: &[Main<'_>], questions: &Questions, program: 
 }
 
 /// Asks `main` everything except whether its own apiserver is reachable from other hosts.
-async fn ask_main(main: &Main<'_>, mains: &[Main<'_>], questions: &Questions, program: Option<&str>) -> Answer {
+async fn ask_main(main: &Main<'_>, mains: &[Main<'_>], questions: &Questions, program: Option<&str>) -> Seen {
     let others: Vec<_> = mains.iter().filter(|other| other.0 != main.0).collect();
     let mut script = Script::new(program);
     script.add(etcd::QUESTIONS);
@@ -140,7 +134,8 @@ async fn ask_main(main: &Main<'_>, mains: &[Main<'_>], questions: &Questions, pr
         }
         api @ (Fact::Absent | Fact::Unknown(_)) => api,
     };
-    Answer { etcd: etcd::read(&answer), api, ready }
+    let etcd = etcd::read(&answer);
+    Seen { etcd_versions: etcd::versions(&answer, &etcd), etcd, api, ready }
 }
 
 /// Adds objects of kinds that `questions` does not list but that FMP has recorded in the API.
@@ -159,8 +154,9 @@ async fn with_recorded_kinds(main: &Main<'_>, mut api: Api, questions: &Question
     api
 }
 
-fn unknown(why: &str) -> Answer {
-    Answer { etcd: Fact::Unknown(why.to_owned()), api: Fact::Unknown(why.to_owned()), ready: BTreeMap::new() }
+fn unknown(why: &str) -> Seen {
+    let (etcd, api) = (Fact::Unknown(why.to_owned()), Fact::Unknown(why.to_owned()));
+    Seen { etcd, api, etcd_versions: BTreeMap::new(), ready: BTreeMap::new() }
 }
 
 async fn ask_readiness(witness: &Main<'_>, of: &Main<'_>, program: Option<&str>) -> BTreeMap<NodeName, Fact<bool>> {
@@ -171,7 +167,7 @@ async fn ask_readiness(witness: &Main<'_>, of: &Main<'_>, program: Option<&str>)
 }
 
 fn add_ready_question(script: &mut Script<'_>, (node, host): &Main<'_>) {
-    let (name, server) = (format!("ready-{node}"), format!("{}:{}", host.address, api::PORT));
+    let (name, server) = (format!("ready-{node}"), format!("{}:{}", host.address, script::PORT));
     let by_kubectl = format!("api {} {server} get --raw=/readyz\n", quote(&name));
     script.request(&name, Request::Text(format!("https://{server}"), "/readyz".to_owned()), &by_kubectl);
 }

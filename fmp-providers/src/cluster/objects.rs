@@ -12,10 +12,15 @@ use fmp_core::{
 
 use super::{
     Answers, Unanswered,
-    api::{DIGEST, List, MANAGED_BY, list},
-    script::Script,
+    script::{List, Script, list},
 };
 use crate::transport::quote;
+
+/// The label of every object that FMP applies.
+pub(crate) const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
+
+/// The annotation with the digest of the applied manifest.
+pub(crate) const DIGEST: &str = "fmp.io/digest";
 
 /// The section of the main's answer with Secrets. The main hides the content of Secrets before it answers.
 const SECRETS: &str = "secrets";

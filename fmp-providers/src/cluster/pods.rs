@@ -5,8 +5,8 @@ use fmp_exec::{ExtraQuestions, Questions};
 
 use super::{
     Answers, Unanswered,
-    api::get,
     health::{now, unix_s},
+    script::get,
 };
 
 /// The output format for pods. kubectl prints only the needed fields, because all pods of a cluster are megabytes of JSON. The

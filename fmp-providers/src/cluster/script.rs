@@ -1,10 +1,11 @@
-//! The script that asks a main about etcd and the API.
+//! The script that asks a main about etcd and the API, and the lists in its answers.
 
 use std::collections::BTreeMap;
 
 use fmp_core::host_program::read::Request;
+use serde::Deserialize;
 
-use super::api::PORT;
+use super::{Answers, Unanswered};
 use crate::transport::quote;
 
 /// The shell functions for all questions. The questions are appended as further lines.
@@ -47,4 +48,25 @@ impl<'a> Script<'a> {
         let (program, requests) = (quote(program), quote(&requests));
         format!("{PROBE}{lines}{{ requests {program} 127.0.0.1:{PORT} {requests} || {{\n{by_kubectl}wait\n}}; }} &\n")
     }
+}
+
+/// The port of every apiserver.
+pub(crate) const PORT: u16 = 6443;
+
+/// Returns the line of the probe script that reads parts of objects. `what` has the arguments of `kubectl get`, `words` the
+/// output format.
+pub(super) fn get(name: &str, what: &str, words: &str) -> String {
+    format!("api {name} 127.0.0.1:{PORT} get {what} -o {}\n", quote(words))
+}
+
+/// A list of objects, as the API returns it.
+#[derive(Debug, Deserialize)]
+pub(super) struct List<T> {
+    pub(super) items: Vec<T>,
+}
+
+/// Reads the list that answers a question.
+pub(super) fn list<T: for<'de> Deserialize<'de>>(answers: &Answers, question: &str) -> Result<List<T>, String> {
+    let text = answers.get(question).map_err(|Unanswered { why, .. }| why)?;
+    serde_json::from_str(text).map_err(|error| format!("the API's answer about {question} can't be read: {error}"))
 }

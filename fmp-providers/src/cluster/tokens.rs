@@ -16,7 +16,7 @@ use fmp_core::{
 };
 use serde::Deserialize;
 
-use super::{Answers, Unanswered, api::PORT};
+use super::{Answers, Unanswered, script::PORT};
 use crate::transport::quote;
 
 const SCRIPT: &str = include_str!("tokens.sh");

@@ -6,7 +6,7 @@ use fmp_core::observed::{ExtensionTrust, Fact, ObjectSeen, PodTrust};
 use serde::Deserialize;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::{Answers, Unanswered, api::get};
+use super::{Answers, Unanswered, script::get};
 use crate::pki;
 
 /// The `ConfigMap` with the trusted authorities. Each namespace has one.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fmp_core::KubeVersion;
 
-use super::{Answers, Main, PROBE, Unanswered, api::get, ask};
+use super::{Answers, Main, PROBE, Unanswered, ask, script::get};
 
 /// The output format for pods. `emptyDir` prints `{}` for each such volume.
 const PODS: &str = r#"jsonpath={range .items[*]}{.metadata.namespace}/{.metadata.name}|{.spec.nodeName}|{.status.phase}|{.metadata.ownerReferences[*].kind}|{.spec.volumes[*].emptyDir}{"\n"}{end}"#;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use fmp_core::observed::{Fact, PodSet};
 use serde::Deserialize;
 
-use super::{Answers, Unanswered, api::get};
+use super::{Answers, Unanswered, script::get};
 
 /// The output format for pods. The labels are the last field, because they are JSON, which may contain the separator `|`.
 const PODS: &str = r#"jsonpath={range .items[*]}{.metadata.namespace}|{.spec.nodeName}|{.status.phase}|{.status.conditions[?(@.type=="Ready")].status}|{.metadata.ownerReferences[*].kind}|{.metadata.labels}{"\n"}{end}"#;

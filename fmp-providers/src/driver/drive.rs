@@ -31,7 +31,7 @@ pub(super) struct Drive<'a> {
     executor: Executor,
     journal: Journal,
     started: Instant,
-    tasks: JoinSet<Answer>,
+    tasks: JoinSet<TaskResult>,
     /// The steps that each task is about.
     about: BTreeMap<Id, Vec<StepAt>>,
     steps: StepTracker,
@@ -47,14 +47,14 @@ pub(super) struct Drive<'a> {
 }
 
 /// The result of a task: an event of a step, or an observation.
-enum Answer {
+enum TaskResult {
     Happened(Event),
     Seen(Box<Observed>),
 }
 
 /// The event that has ended the loop's wait.
 enum WakeReason {
-    Task(Result<(Id, Answer), JoinError>),
+    Task(Result<(Id, TaskResult), JoinError>),
     Time,
     StopRequested,
     Deadline,
@@ -133,12 +133,12 @@ impl<'a> Drive<'a> {
         self.run_executor(Event::Interrupt)
     }
 
-    fn handle_finished_task(&mut self, joined: Result<(Id, Answer), JoinError>) -> Option<Outcome> {
+    fn handle_finished_task(&mut self, joined: Result<(Id, TaskResult), JoinError>) -> Option<Outcome> {
         let id = joined.as_ref().map_or_else(JoinError::id, |(id, _)| *id);
         let steps = self.about.remove(&id).unwrap_or_default();
         match joined {
-            Ok((_, Answer::Happened(event))) => self.handle_step_event(event),
-            Ok((_, Answer::Seen(observed))) => self.judge_all(&steps, &observed),
+            Ok((_, TaskResult::Happened(event))) => self.handle_step_event(event),
+            Ok((_, TaskResult::Seen(observed))) => self.judge_all(&steps, &observed),
             Err(error) => self.handle_panic(&steps, &error),
         }
     }
@@ -218,7 +218,7 @@ impl<'a> Drive<'a> {
                 Ok(epoch) => provider.apply(&Context { epoch, ..(*cx).clone() }, &step).await,
                 Err(failure) => Err(failure),
             };
-            Answer::Happened(match applied {
+            TaskResult::Happened(match applied {
                 Ok(applied) => Event::Applied(at, applied),
                 Err(failure) => Event::Failed(at, FailureSummary::from(&failure)),
             })
@@ -230,8 +230,8 @@ impl<'a> Drive<'a> {
         let (step, cx) = (self.step(at), self.cx.clone());
         let (check, provider) = (step.watch.clone(), self.routes.provider_of(&step.subject));
         self.spawn(vec![at], async move {
-            let Some(check) = check else { return Answer::Happened(Event::Watched(at)) };
-            Answer::Happened(match provider.watch(&cx, &check).await {
+            let Some(check) = check else { return TaskResult::Happened(Event::Watched(at)) };
+            TaskResult::Happened(match provider.watch(&cx, &check).await {
                 Ok(Watched::Holds) => Event::Watched(at),
                 Err(failure) => Event::Failed(at, FailureSummary::from(&failure)),
             })
@@ -247,10 +247,10 @@ impl<'a> Drive<'a> {
         self.observed_since = (self.clock_ms(), Instant::now());
         let steps: Vec<&Step> = asked.iter().map(|at| self.step(*at)).collect();
         let (ask, cx, providers) = (self.judge.questions(&steps), self.cx.clone(), self.routes.all.clone());
-        self.spawn(asked, async move { Answer::Seen(Box::new(super::observe(&providers, &cx, &ask).await)) });
+        self.spawn(asked, async move { TaskResult::Seen(Box::new(super::observe(&providers, &cx, &ask).await)) });
     }
 
-    fn spawn(&mut self, about: Vec<StepAt>, task: impl Future<Output = Answer> + Send + 'static) {
+    fn spawn(&mut self, about: Vec<StepAt>, task: impl Future<Output = TaskResult> + Send + 'static) {
         let id = self.tasks.spawn(task).id();
         self.about.insert(id, about);
     }

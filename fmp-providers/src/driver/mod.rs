@@ -13,7 +13,7 @@ mod tests;
 
 use std::{io, path::PathBuf, sync::Arc, time::Duration};
 
-use fmp_core::observed::Observed;
+use fmp_core::observed::{Observation, Observed};
 use fmp_exec::{
     Context, Judgement, Limits, Outcome, PlanError, Progress, Provider, Questions, absence, journal::Header,
     lease::Refused, merge,
@@ -46,11 +46,18 @@ pub async fn run(
 /// Observes the cluster through all `providers` and merges their observations. The providers are asked one after another; each
 /// provider asks all its hosts at once. `ask` must name every main.
 pub async fn observe(providers: &[Arc<dyn Provider>], cx: &Context, ask: &Questions) -> Observed {
-    let mut observed = merge::nothing();
+    observe_in_detail(providers, cx, ask).await.observed
+}
+
+/// Like [`observe`], and also returns the details that the providers know.
+pub async fn observe_in_detail(providers: &[Arc<dyn Provider>], cx: &Context, ask: &Questions) -> Observation {
+    let mut all = Observation::from(merge::nothing());
     for provider in providers {
-        observed = merge(observed, provider.observe(cx, ask).await);
+        let seen = provider.observe_in_detail(cx, ask).await;
+        (all.observed, all.details) = (merge(all.observed, seen.observed), all.details.merged(seen.details));
     }
-    absence::infer(observed, ask)
+    all.observed = absence::infer(all.observed, ask);
+    all
 }
 
 /// Decides whether a step is safe, with the observed facts that this decision needs.

@@ -3,7 +3,7 @@
 use fmp_core::{NodeName, profile::Directories};
 use fmp_exec::{Applied, Context, Failure};
 
-use super::{FOLDERS, FOREIGN, HostProvider, NETWORK, observe, step_outside_plans};
+use super::{FOLDERS, FOREIGN, HostProvider, NETWORK, named_command, observe};
 use crate::transport::{Input, quote};
 
 const SCRIPT: &str = include_str!("destroy.sh");
@@ -13,13 +13,13 @@ impl HostProvider {
     ///
     /// If the host belongs to another cluster than `cluster_id`, FMP does not change the host, and the result is
     /// [`Applied::Stale`]. The same applies to a host with another installer, or on another machine than the one that joined the
-    /// cluster, unless a person has [adopted](Self::adopting) it.
+    /// cluster, unless a person has [adopted](super::HostSettings::adopted) it.
     ///
     /// # Errors
     /// The error says whether the host may have been changed. If a folder of the kubelet or of containerd has a mount that can't
     /// be removed, the units are already stopped, but all files and the ledger remain. So the removal can be tried again.
     pub async fn destroy(&self, cx: &Context, node: &NodeName, cluster_id: &str) -> Result<Applied, Failure> {
-        let step = step_outside_plans(node, "destroy");
+        let step = named_command(node, "destroy");
         let work = self.work(cx, &step);
         let Directories { containerd, etcd, kubelet } = &self.directories;
         let installers = quote(&observe::installers());

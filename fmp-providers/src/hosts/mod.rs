@@ -9,6 +9,7 @@ mod destroy;
 mod fence;
 mod ledger;
 pub(crate) mod observe;
+mod settings;
 mod settle;
 #[cfg(test)]
 pub(crate) mod testing;
@@ -32,18 +33,17 @@ pub use apply::{
 use fmp_bundle::Store;
 use fmp_core::{
     Digest, KubeVersion, NodeName,
-    bundle::{Entry, Kind, Lock},
     check::{TrialResults, Trials},
     credentials::Credentials,
-    host_program,
-    observed::Observed,
-    paths::{self, BACKUP_STORAGE, key},
+    observed::{Observation, Observed},
+    paths::BACKUP_STORAGE,
     profile::Directories,
     resource::Check,
 };
 pub use fmp_exec::run::earlier::Fenced;
 use fmp_exec::{Applied, Context, Failure, Provider, Questions, Task, Watched, provider::LeaseStore};
 use fmp_plan::{Action, Step, step::Subject};
+pub use settings::HostSettings;
 
 pub use crate::cluster::upgrade::UpgradeRisks;
 use crate::{
@@ -158,98 +158,6 @@ impl HostCredentials {
 }
 
 impl HostProvider {
-    /// Creates a provider for `hosts`. The provider takes programs and images from `store`.
-    pub fn new(hosts: BTreeMap<NodeName, Managed>, store: Store) -> Self {
-        let (packing, directories) = (Packing::default(), Directories::default());
-        let (files, leases) = (BTreeMap::new(), BTreeMap::new());
-        let (deliveries, api_load) = (Deliveries::default(), ApiLoad::default());
-        let (credentials, program, proxy) = (HostCredentials::default(), None, Vec::new());
-        let (adopted, images) = (BTreeSet::new(), Vec::new());
-        Self {
-            hosts,
-            store,
-            packing,
-            deliveries,
-            api_load,
-            directories,
-            files,
-            credentials,
-            program,
-            proxy,
-            images,
-            leases,
-            adopted,
-        }
-    }
-
-    /// Sets the folders in which containerd, etcd and the kubelet keep their data on the hosts.
-    #[must_use]
-    pub fn keeping(self, directories: Directories) -> Self {
-        Self { directories, ..self }
-    }
-
-    /// Sets the files on this computer whose content goes into Secrets. The key of each path is the digest that the file had when
-    /// it was read.
-    #[must_use]
-    pub fn giving(self, files: BTreeMap<Digest, PathBuf>) -> Self {
-        Self { files, ..self }
-    }
-
-    /// Sets the nodes' credentials for the registry, or a sentence that says why the credentials can't be read. Without readable
-    /// credentials, the provider reports the files that contain credentials as unknown and does not write these files.
-    #[must_use]
-    pub fn signing_in(self, credentials: Result<Credentials, String>) -> Self {
-        Self { credentials: HostCredentials { registry: Some(credentials), ..self.credentials }, ..self }
-    }
-
-    /// Sets the keys of the storage for backups, or a sentence that says why they can't be read.
-    #[must_use]
-    pub fn storing_backups(self, keys: Result<Credentials, String>) -> Self {
-        Self { credentials: HostCredentials { storage: Some(keys), ..self.credentials }, ..self }
-    }
-
-    /// Lets steps use the program `fmp-host` on hosts, if `lock` has it. Without this program, scripts and kubectl do its work.
-    /// Hosts that lack the program get it before any other file of the bundle. Images that `lock` does not have are unpinned later.
-    #[must_use]
-    pub fn installing(self, lock: &Lock) -> Self {
-        let program = lock.entry(host_program::NAME).map(|entry| paths::store_path(&entry.digest, host_program::NAME));
-        let image = |entry: &Entry| match &entry.kind {
-            Kind::Image(reference) => Some(ledger::file_name(&key::image(reference))),
-            Kind::Binary | Kind::Package(_) => None,
-        };
-        let images = lock.entries().filter_map(image).collect();
-        Self { program, images, deliveries: Deliveries::with_programs_of(lock), ..self }
-    }
-
-    /// Sets the environment variables with which programs on the hosts download packages and images through a proxy.
-    #[must_use]
-    pub fn downloading_through<'v>(self, proxy: impl IntoIterator<Item = (&'v str, String)>) -> Self {
-        let proxy = proxy.into_iter().map(|(name, value)| format!("{name}={value}")).collect();
-        Self { proxy, ..self }
-    }
-
-    /// Sets separate connections to mains for the lease. So a run renews its lease in time even while it sends much data to the
-    /// mains. For a main without a separate connection, the run uses the main's usual connection.
-    #[must_use]
-    pub fn leasing(self, leases: BTreeMap<NodeName, Arc<dyn Transport>>) -> Self {
-        Self { leases, ..self }
-    }
-
-    /// Sets the hosts that a person has declared to belong to the cluster. [`destroy`](Self::destroy) then cleans them even if they show
-    /// another installer or another machine id.
-    #[must_use]
-    pub fn adopting(self, adopted: BTreeSet<NodeName>) -> Self {
-        Self { adopted, ..self }
-    }
-
-    /// Sets how programs and images are sent to hosts that lack the program `fmp-host`.
-    #[must_use]
-    pub fn packed(self, packing: Packing) -> Self {
-        Self { packing, ..self }
-    }
-}
-
-impl HostProvider {
     /// Asks the mains what would stop or break an upgrade of Kubernetes to the version `to`.
     ///
     /// # Errors
@@ -309,7 +217,11 @@ impl Provider for HostProvider {
         }
     }
 
-    fn observe<'a>(&'a self, _: &'a Context, ask: &'a Questions) -> Task<'a, Observed> {
+    fn observe<'a>(&'a self, cx: &'a Context, ask: &'a Questions) -> Task<'a, Observed> {
+        Box::pin(async { self.observe_in_detail(cx, ask).await.observed })
+    }
+
+    fn observe_in_detail<'a>(&'a self, _: &'a Context, ask: &'a Questions) -> Task<'a, Observation> {
         Box::pin(async move {
             let observed =
                 observe::observe(&self.hosts, &self.directories, &self.credentials, self.program.as_deref(), ask).await;
@@ -347,9 +259,9 @@ impl Provider for HostProvider {
     }
 }
 
-/// Returns a step that no plan contains, for commands that change a host without a plan. The command on the host is named after the
-/// step, and the step's action is not used.
-fn step_outside_plans(node: &NodeName, what: &str) -> Step {
+/// Names a command that changes a host without a plan. [`apply::Work`] takes the host and the name of its command from a step, so the
+/// result is a step. Its action is a placeholder: never pass it to [`apply::apply`].
+fn named_command(node: &NodeName, what: &str) -> Step {
     Step::alone(format!("{node}/{what}"), Subject::Host(node.clone()), Action::StartMachine)
 }
 

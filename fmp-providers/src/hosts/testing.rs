@@ -161,9 +161,10 @@ impl Lab {
     }
 
     /// Gives the provider the credentials [`CREDENTIALS`] for a registry.
-    pub(crate) fn signing_in(self) -> Self {
+    pub(crate) fn with_registry_credentials(mut self) -> Self {
         let text = format!(r#"{{"auths": {{"x": {{"auth": "{CREDENTIALS}"}}}}}}"#);
-        Self { provider: self.provider.signing_in(Ok(credentials::read(&text, "x").unwrap())), ..self }
+        self.provider.credentials.registry = Some(Ok(credentials::read(&text, "x").unwrap()));
+        self
     }
 
     /// Adds `variables` in the form `NAME=VALUE` to the environment of the hosts.

@@ -55,10 +55,10 @@ impl SimError {
 }
 
 /// A change that waits for its turn. The function receives the world, or the reason why the world can't be read.
-type Change = Box<dyn FnOnce(Result<&mut World, &SimError>) -> Answer + Send>;
+type Change = Box<dyn FnOnce(Result<&mut World, &SimError>) -> SendResult + Send>;
 
 /// Sends the result of a change to the change's caller. The function receives the error if the world could not be written.
-type Answer = Box<dyn FnOnce(Option<&SimError>) + Send>;
+type SendResult = Box<dyn FnOnce(Option<&SimError>) + Send>;
 
 /// Makes the changes to a simulated world. Keeps a copy of the world in memory.
 ///
@@ -157,7 +157,7 @@ impl WorldFile {
                     world.settle();
                     answer
                 };
-                let answers: Vec<Answer> = changes.into_iter().map(make).collect();
+                let answers: Vec<SendResult> = changes.into_iter().map(make).collect();
                 let written = write(path, &world);
                 *copy = written.is_ok().then(|| Loaded { version: version(path), world });
                 (answers, written)

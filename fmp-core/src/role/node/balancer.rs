@@ -8,7 +8,7 @@ mod patient;
 use std::fmt::Write as _;
 
 use super::super::{
-    common::{Common, STRING_WRITE_ERROR},
+    common::Common,
     paths::{BALANCER_AUTHORITY, BALANCER_CONFIG as CONFIG, READY_PORT, unit::BALANCER as UNIT},
     recipe::Recipe,
     service::{self, Ready, Service, ServiceKind, reload},
@@ -151,7 +151,7 @@ backend mains
 /// Adds the part for clients that connect to the virtual IP address of the main nodes, without its servers.
 fn write_entrance_proxy(text: &mut String, shared: SharedAddress) {
     let port = shared.port;
-    write!(
+    _ = write!(
         text,
         "
 frontend entrance
@@ -172,22 +172,20 @@ backend entrance
     timeout connect 250ms
     timeout check 1500ms
 "
-    )
-    .expect(STRING_WRITE_ERROR);
+    );
 }
 
 /// Adds the API servers, and how they are checked.
 fn write_checked_servers(text: &mut String, common: &Common<'_>, checks: &str) {
     let trust = authority(common);
     text.push_str("    option httpchk GET /readyz\n    http-check expect status 200\n");
-    writeln!(text, "    default-server {checks} on-marked-down shutdown-sessions").expect(STRING_WRITE_ERROR);
+    _ = writeln!(text, "    default-server {checks} on-marked-down shutdown-sessions");
     for (name, main) in common.spec.mains() {
         let address = main.address;
-        writeln!(
+        _ = writeln!(
             text,
             "    server {name} {address}:6443 check check-ssl verify required ca-file {trust} verifyhost kubernetes"
-        )
-        .expect(STRING_WRITE_ERROR);
+        );
     }
 }
 
@@ -196,6 +194,6 @@ fn write_checked_servers(text: &mut String, common: &Common<'_>, checks: &str) {
 fn write_tracked_servers(text: &mut String, common: &Common<'_>) {
     text.push_str("    default-server on-marked-down shutdown-sessions\n");
     for (name, main) in common.spec.mains() {
-        writeln!(text, "    server {name} {}:6443 track entrance/{name}", main.address).expect(STRING_WRITE_ERROR);
+        _ = writeln!(text, "    server {name} {}:6443 track entrance/{name}", main.address);
     }
 }

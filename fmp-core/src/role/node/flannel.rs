@@ -13,8 +13,9 @@ use super::super::{
     },
     pki::{Pair, Subject},
     programs,
-    recipe::{Recipe, ThisNode},
+    recipe::Recipe,
     service::{RESTART_DELAY, Ready, Service, ServiceKind, restart},
+    this_node::ThisNode,
 };
 use crate::{
     net::Cidr,

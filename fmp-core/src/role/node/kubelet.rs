@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, fmt::Write as _};
 
 use super::super::{
-    common::{CIPHERS, Common, HTTP2_HEALTH, STRING_WRITE_ERROR, yaml_name},
+    common::{CIPHERS, Common, HTTP2_HEALTH, yaml_name},
     kubeconfig::Client,
     minor::RuntimeEndpoint,
     paths::{
@@ -168,12 +168,12 @@ fn text(common: &Common<'_>, role: Role, serving: &Pair, prefix: u8, fields: &BT
     text += &identity(common, serving);
     text += &limits(common, role, max_pods(common, prefix, fields));
     if common.spec.settings >= SettingsVersion::V2 {
-        writeln!(text, "seccompDefault: true\npodPidsLimit: {MAX_PROCESSES_OF_POD}").expect(STRING_WRITE_ERROR);
+        _ = writeln!(text, "seccompDefault: true\npodPidsLimit: {MAX_PROCESSES_OF_POD}");
     }
     match common.minor.runtime_endpoint {
         RuntimeEndpoint::Flag => {}
         RuntimeEndpoint::Config => {
-            writeln!(text, "containerRuntimeEndpoint: unix://{}", paths::CONTAINERD_SOCKET).expect(STRING_WRITE_ERROR);
+            _ = writeln!(text, "containerRuntimeEndpoint: unix://{}", paths::CONTAINERD_SOCKET);
         }
     }
     // Machines that share a kernel have no choice of their cgroups.
@@ -280,7 +280,7 @@ evictionHard:
         reserved.memory_mb,
     );
     for (signal, threshold) in &settings.eviction_hard {
-        writeln!(text, "  {signal}: \"{threshold}\"").expect(STRING_WRITE_ERROR);
+        _ = writeln!(text, "  {signal}: \"{threshold}\"");
     }
     text
 }

@@ -13,7 +13,8 @@ use super::{
     common::Common,
     machine, objects,
     paths::{self, key, unit::KUBELET},
-    recipe::{Recipe, ThisNode},
+    recipe::Recipe,
+    this_node::ThisNode,
 };
 use crate::{net::Cidr, node::Role, resource::Resource, spec::NetworkMode};
 

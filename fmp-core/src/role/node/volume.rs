@@ -12,7 +12,8 @@ use super::super::{
         self, key,
         unit::{CONTAINERD, KUBELET},
     },
-    recipe::{Recipe, ThisNode},
+    recipe::Recipe,
+    this_node::ThisNode,
 };
 use crate::{
     profile::KernelIs,

@@ -186,7 +186,7 @@ impl Host {
 
     /// The peer URL of the machine's etcd member.
     pub(crate) fn peer_url(&self) -> Option<String> {
-        self.facts.addresses.first().map(|address| format!("https://{address}:2380"))
+        self.facts.addresses.first().map(fmp_core::etcd::peer_url)
     }
 
     /// Notes in the ledger what a run is about to create. An existing entry stays as it is, because its `previous` describes

@@ -13,10 +13,7 @@ use fmp_core::{
 };
 
 use super::super::Sides;
-use crate::{
-    fact::FactKey,
-    safety::{owner, peer_url},
-};
+use crate::{fact::FactKey, safety::owner};
 
 /// The facts about etcd's members. The safety rules depend on all of them.
 pub(crate) fn member_facts(observed: &Observed) -> impl Iterator<Item = FactKey> {
@@ -57,7 +54,7 @@ impl Joining {
 /// The mains in the order in which their members change.
 fn ordered_mains<'a>(sides: Sides<'a>, etcd: &Etcd) -> Vec<&'a NodeName> {
     let wiped = wiped_voters(sides, etcd);
-    let place = |name: &NodeName, main: &Node| match etcd.members.get(&peer_url(main)) {
+    let place = |name: &NodeName, main: &Node| match etcd.members.get(&main.peer_url()) {
         Some(member) if member.learner => 0,
         _ if starts_late(sides, etcd, name) => 1,
         _ if wiped.iter().skip(1).any(|other| *other == name) => 2,
@@ -72,7 +69,7 @@ fn ordered_mains<'a>(sides: Sides<'a>, etcd: &Etcd) -> Vec<&'a NodeName> {
 /// Returns whether a main without data is missing in etcd's list of members. `None` if the main has data or does not answer.
 fn is_missing_in_etcd(sides: Sides<'_>, etcd: &Etcd, name: &NodeName) -> Option<bool> {
     let main = sides.spec.nodes.get(name)?;
-    let member = etcd.members.get(&peer_url(main));
+    let member = etcd.members.get(&main.peer_url());
     match sides.observed.hosts.get(name) {
         Some(Fact::Known(host)) if host.etcd_data && !member.is_some_and(|member| member.learner) => None,
         Some(Fact::Known(_) | Fact::Absent) => Some(member.is_none()),
@@ -88,7 +85,7 @@ fn is_missing_in_etcd(sides: Sides<'_>, etcd: &Etcd, name: &NodeName) -> Option<
 pub(super) fn is_late_first_member(sides: Sides<'_>, etcd: &Etcd, name: &NodeName, member: &EtcdMember) -> bool {
     let is_born = sides.observed.host(name).is_some_and(|host| host.etcd_born);
     let main = sides.spec.nodes.get(name);
-    let id = main.zip(cluster_id(sides)).map(|(main, cluster)| first_member_id(&peer_url(main), cluster));
+    let id = main.zip(cluster_id(sides)).map(|(main, cluster)| first_member_id(&main.peer_url(), cluster));
     !member.started && !is_born && id.as_ref() == Some(&member.id) && has_exactly_first_members(sides.spec, etcd)
 }
 
@@ -99,7 +96,7 @@ fn cluster_id(sides: Sides<'_>) -> Option<&str> {
 
 /// Returns whether this plan starts the member of a main for the first time, as one of etcd's first members.
 fn starts_late(sides: Sides<'_>, etcd: &Etcd, name: &NodeName) -> bool {
-    let member = sides.spec.nodes.get(name).and_then(|main| etcd.members.get(&peer_url(main)));
+    let member = sides.spec.nodes.get(name).and_then(|main| etcd.members.get(&main.peer_url()));
     is_missing_in_etcd(sides, etcd, name) == Some(false)
         && member.is_some_and(|member| is_late_first_member(sides, etcd, name, member))
 }
@@ -110,7 +107,7 @@ fn wiped_voters<'a>(sides: Sides<'a>, etcd: &Etcd) -> Vec<&'a NodeName> {
         return Vec::new();
     }
     let is_wiped = |(name, main): &(&NodeName, &Node)| {
-        let is_silent = etcd.members.get(&peer_url(main)).is_some_and(|member| member.healthy != Fact::Known(true));
+        let is_silent = etcd.members.get(&main.peer_url()).is_some_and(|member| member.healthy != Fact::Known(true));
         is_silent && is_missing_in_etcd(sides, etcd, name) == Some(false) && !starts_late(sides, etcd, name)
     };
     sides.spec.mains().filter(is_wiped).map(|(name, _)| name).collect()
@@ -150,7 +147,7 @@ pub(super) fn members_after_join(sides: Sides<'_>, etcd: &Etcd, node: &NodeName)
     let order = ordered_mains(sides, etcd);
     let until_node = order.iter().position(|name| *name == node).map_or(0, |at| at + 1);
     let joined = order[..until_node].iter().filter(|name| is_missing_in_etcd(sides, etcd, name) == Some(true));
-    let new = joined.filter_map(|name| Some(((*name).clone(), peer_url(sides.spec.nodes.get(*name)?))));
+    let new = joined.filter_map(|name| Some(((*name).clone(), sides.spec.nodes.get(*name)?.peer_url())));
     known.chain(new).collect()
 }
 
@@ -164,7 +161,7 @@ fn member_name(spec: &Spec, url: &str, member: &EtcdMember) -> NodeName {
 
 /// The first members of a new cluster: all mains.
 pub(super) fn first_members(spec: &Spec) -> BTreeMap<NodeName, String> {
-    spec.mains().map(|(name, main)| (name.clone(), peer_url(main))).collect()
+    spec.mains().map(|(name, main)| (name.clone(), main.peer_url())).collect()
 }
 
 /// Returns whether etcd's members are exactly the first members. With any other list, a first member that starts late would
@@ -183,7 +180,7 @@ pub(super) fn other_learner<'a>(etcd: &'a Etcd, url: &str) -> Option<&'a str> {
 
 /// A main that leaves the cluster and whose member does not answer. Such a member is removed before another one joins.
 pub(super) fn unhealthy_leaving_main<'a>(spec: &'a Spec, etcd: &Etcd) -> Option<&'a NodeName> {
-    let member = |node| etcd.members.get(&peer_url(node));
+    let member = |node: &Node| etcd.members.get(&node.peer_url());
     let is_dead = |member: &EtcdMember| member.healthy != Fact::Known(true);
     spec.retired.iter().find(|(_, node)| member(node).is_some_and(is_dead)).map(|(name, _)| name)
 }

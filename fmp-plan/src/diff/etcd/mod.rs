@@ -31,7 +31,7 @@ type ChainStep = (&'static str, Action);
 
 pub(super) fn delta(sides: Sides<'_>, host: &HostView<'_>) -> Delta {
     let Some(main) = sides.spec.nodes.get(host.name) else { return Delta::InSync };
-    let peer_url = safety::peer_url(main);
+    let peer_url = main.peer_url();
     let data = match host.state {
         Fact::Known(seen) => seen.etcd_data,
         Fact::Absent => false,
@@ -151,7 +151,7 @@ fn membership_delta(
     why: Reason,
 ) -> Delta {
     let mut urls: BTreeSet<String> = etcd.members.keys().cloned().collect();
-    urls.extend(sides.spec.mains().map(|(_, main)| safety::peer_url(main)));
+    urls.extend(sides.spec.mains().map(|(_, main)| main.peer_url()));
     let members = urls.into_iter().map(|peer_url| FactKey::EtcdMember { peer_url });
     let facts = members.chain([FactKey::EtcdData { node: node.clone() }]).collect();
     let disrupts = links.iter().flat_map(|(_, action)| safety::disrupted(node, action)).collect();
@@ -184,7 +184,7 @@ fn bootstrap_delta(sides: Sides<'_>, host: &HostView<'_>) -> Delta {
     };
     let why = consent.iter().map(|consent| Reason::EtcdGivenUp { consent: consent.clone() });
     let mains = || sides.spec.mains();
-    let members = mains().map(|(_, main)| FactKey::EtcdMember { peer_url: safety::peer_url(main) });
+    let members = mains().map(|(_, main)| FactKey::EtcdMember { peer_url: main.peer_url() });
     let facts = members.chain(sides.spec.nodes.keys().flat_map(|name| etcd_history_facts(sides, name)));
     let bootstrap = ("bootstrap", Action::BootstrapEtcd { members: membership::first_members(sides.spec) });
     let links = remove_etcd_mark_step(host).into_iter().chain([bootstrap]).collect();

@@ -197,7 +197,7 @@ impl<'a> Departure<'a> {
     /// The node's etcd member, found by the peer URL that a main at this address has. The role in the node's table does not
     /// matter, since it may be wrong.
     fn etcd_member(self) -> Result<Option<Member<'a>>, String> {
-        let url = safety::peer_url(self.node);
+        let url = self.node.peer_url();
         match &self.sides.observed.etcd {
             Fact::Known(etcd) => Ok(etcd.members.get(&url).map(|member| (url, member))),
             Fact::Absent => Ok(None),
@@ -210,7 +210,7 @@ impl<'a> Departure<'a> {
     fn check_member_removal(self, own: &EtcdMember) -> Result<(), String> {
         let Fact::Known(etcd) = &self.sides.observed.etcd else { return Ok(()) };
         let votes = |member: &EtcdMember| member.started && !member.learner;
-        let is_in = |main: &Node| etcd.members.get(&safety::peer_url(main)).is_some_and(votes);
+        let is_in = |main: &Node| etcd.members.get(&main.peer_url()).is_some_and(votes);
         match self.sides.spec.mains().find(|(_, main)| !is_in(main)) {
             Some((main, _)) if own.healthy == Fact::Known(true) => Err(format!("{main} has its vote")),
             Some(_) | None => removal_obstacle(etcd, own, self.name).map_or(Ok(()), Err),

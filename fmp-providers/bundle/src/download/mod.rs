@@ -28,7 +28,7 @@ use reqwest::{
 
 pub(crate) use self::token::RegistryToken;
 use self::token::token_address;
-use crate::{retry::retry, source::SourceError, store::Store};
+use crate::{retry::retry, store::Store};
 
 /// The time limit for opening a connection to a server.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -158,9 +158,8 @@ impl<'a> Downloads<'a> {
     }
 
     /// Downloads a file to `path`. The store keeps incomplete files.
-    pub(crate) fn fetch(&self, store: &Store, wanted: DownloadRequest<'_>, path: &Path) -> Result<(), SourceError> {
-        let fetch = || self.client()?.fetch(wanted, &store.partials(), path, self.tell);
-        fetch().map_err(|source| SourceError::Transfer { url: wanted.url.to_owned(), source: Box::new(source) })
+    pub(crate) fn fetch(&self, store: &Store, wanted: DownloadRequest<'_>, path: &Path) -> Result<(), DownloadError> {
+        self.client()?.fetch(wanted, &store.partials(), path, self.tell)
     }
 
     /// Requests a small document whose media type is one of `kinds`.

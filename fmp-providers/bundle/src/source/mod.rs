@@ -29,7 +29,7 @@ use fmp_core::{
 };
 
 use crate::{
-    download::{DownloadError, Downloads},
+    download::{DownloadError, DownloadRequest, Downloads},
     manifest::{Release, Source},
     store::{Store, StoreError},
     tool::{ToolError, Tools},
@@ -45,6 +45,14 @@ pub(crate) struct BuildContext<'a> {
     /// The programs that are already built. Images are made from these programs.
     pub(crate) made: &'a Lock,
     pub(crate) downloads: &'a Downloads<'a>,
+}
+
+impl BuildContext<'_> {
+    /// Downloads a file to `path`.
+    fn download(&self, wanted: DownloadRequest<'_>, path: &Path) -> Result<(), SourceError> {
+        let failed = |source| SourceError::Transfer { url: wanted.url.to_owned(), source: Box::new(source) };
+        self.downloads.fetch(self.store, wanted, path).map_err(failed)
+    }
 }
 
 /// The path of each artifact's file. The file is in the scratch folder or elsewhere on this computer.

@@ -96,7 +96,7 @@ impl Repository<'_> {
         std::fs::create_dir_all(folder).map_err(SourceError::file(folder))?;
         let (url, path) = (format!("{}/blobs/{digest}", self.base), folder.join(digest.hex()));
         let wanted = DownloadRequest { url: &url, known: Some(digest), bytes: Some(size), token: Some(&self.token) };
-        self.context.downloads.fetch(self.context.store, wanted, &path)?;
+        self.context.download(wanted, &path)?;
         let found = crate::hash::digest_of(&path).map_err(SourceError::file(&path))?;
         check(digest, found, &url).map(|()| path)
     }

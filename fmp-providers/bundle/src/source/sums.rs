@@ -7,8 +7,8 @@ use std::{fs, path::Path};
 
 use fmp_core::{Digest, text};
 
-use super::{BuildContext, SourceError, url::by_program};
-use crate::{hash::digest_from_text, manifest::Download};
+use super::{BuildContext, SourceError};
+use crate::{hash::digest_from_text, manifest::Download, tool};
 
 /// Compares the digest `found` of a download with the published digest. If there is no published digest, only reports that.
 /// `path` is the path of the download.
@@ -36,7 +36,7 @@ pub(super) fn check(
 fn published(context: BuildContext<'_>, download: &Download, sums: &str, path: &Path) -> Result<Digest, String> {
     let bytes = if let Some(program) = context.tools.curl_replacement() {
         let path = path.with_extension("sums");
-        by_program(program, sums, &path).map_err(|error| format!("can't be downloaded: {error}"))?;
+        tool::curl(program, sums, &path).map_err(|error| format!("can't be downloaded: {error}"))?;
         fs::read(&path).map_err(|error| error.to_string())?
     } else {
         let list = context.downloads.document(sums, "*/*", None);

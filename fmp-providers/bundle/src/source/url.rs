@@ -8,24 +8,13 @@ use std::{
     fs::File,
     io,
     path::{Path, PathBuf},
-    process::Command,
-    time::Duration,
 };
 
 use flate2::read::GzDecoder;
 use fmp_core::bundle::{ArtifactName, Kind};
 
 use super::{BuildContext, Files, SourceError, registry, sums};
-use crate::{
-    download::DownloadRequest,
-    hash::digest_of,
-    manifest::Download,
-    tool::{self, ToolError},
-};
-
-/// The time limit for a program that replaces FMP's own client. 130 MB, the size of the largest release file, take this long at
-/// 0.6 Mbit/s.
-const LIMIT: Duration = Duration::from_mins(30);
+use crate::{download::DownloadRequest, hash::digest_of, manifest::Download, tool};
 
 pub(super) fn make(
     context: BuildContext<'_>,
@@ -60,13 +49,9 @@ fn fetch(context: BuildContext<'_>, kind: &Kind, download: &Download, path: Path
     match context.tools.curl_replacement() {
         Some(curl) => {
             let failed = |error| SourceError::Fetch { url: url.clone(), source: Box::new(error) };
-            by_program(curl, url, &path).map_err(failed)?;
+            tool::curl(curl, url, &path).map_err(failed)?;
         }
-        None => context.downloads.fetch(
-            context.store,
-            DownloadRequest { url, known: *sha256, bytes: None, token: None },
-            &path,
-        )?,
+        None => context.download(DownloadRequest { url, known: *sha256, bytes: None, token: None }, &path)?,
     }
     let found = digest_of(&path).map_err(SourceError::file(&path))?;
     match download.sha256 {
@@ -74,14 +59,6 @@ fn fetch(context: BuildContext<'_>, kind: &Kind, download: &Download, path: Path
         Some(_) => Ok(path),
         None => sums::check(context, download, found, &path).map(|()| path),
     }
-}
-
-/// Downloads a file to `path` with `program`, which takes curl's arguments.
-pub(super) fn by_program(program: &Path, url: &str, path: &Path) -> Result<(), ToolError> {
-    let mut curl = Command::new(program);
-    curl.args(["--fail", "--location", "--silent", "--show-error", "--proto", "=https", "--tlsv1.2"]);
-    curl.args(["--retry", "3", "--connect-timeout", "20", "--output"]).arg(path).arg("--").arg(url);
-    tool::run(&mut curl, LIMIT).map(drop)
 }
 
 /// Copies the file `member` of a `tar.gz` to `path`. Only `path` is written, whatever paths the archive contains.

@@ -200,7 +200,8 @@ impl Store {
 
     /// Stores `content` and a compressed copy of it.
     ///
-    /// # Errors [`StoreError::Write`], even if `content` can't be read to its end.
+    /// # Errors
+    /// [`StoreError::Write`], even if `content` can't be read to its end.
     pub fn put(&self, content: impl Read) -> Result<Stored, StoreError> {
         let path = self.folder("blobs");
         let (plain, twin) = self.copy(content).map_err(|source| StoreError::Write { path, source })?;

@@ -106,7 +106,7 @@ impl Form {
 
 /// What a host reports about a file besides the result of its step.
 #[derive(Debug, Default)]
-pub(super) struct Report {
+pub(super) struct FileReport {
     /// The result of a transfer between hosts.
     pub(super) fetched: Option<Result<Fetched, Problem>>,
     /// Whether the host has just written the file.
@@ -115,7 +115,7 @@ pub(super) struct Report {
     pub(super) is_shared: bool,
 }
 
-impl Report {
+impl FileReport {
     fn read(output: &str) -> Self {
         let fetched = output.lines().filter(|line| line.starts_with('{')).find_map(|line| {
             let fetched = serde_json::from_str(line).map(Ok);
@@ -265,11 +265,11 @@ pub(super) async fn send(
     form: Form,
     script: &str,
     args: &[&str],
-) -> (Result<Applied, Failure>, Report) {
+) -> (Result<Applied, Failure>, FileReport) {
     let arrival = Arrival::new(&work.deliveries.counters, blob.bytes);
     let content = match content(work.store, form, blob.digest, arrival.clone()).await {
         Ok(content) => content,
-        Err(failure) => return (Err(failure), Report::default()),
+        Err(failure) => return (Err(failure), FileReport::default()),
     };
     let check =
         if form == Form::Zstd { work.deliveries.check_words(work.store, blob.digest).await } else { String::new() };
@@ -292,14 +292,14 @@ async fn run(
     input: Input,
     script: &str,
     args: &[&str],
-) -> (Result<Applied, Failure>, Report) {
+) -> (Result<Applied, Failure>, FileReport) {
     let script = work.with_host_program(&[RECEIVE, script].join("\n"));
     let answer = async {
         let host = work.host()?;
         let output = work.call(host, &script, &[args, &[way]].concat(), input).await?;
-        Ok((answer::read(host.0, work.step, &output), Report::read(&output.text())))
+        Ok((answer::read(host.0, work.step, &output), FileReport::read(&output.text())))
     };
-    answer.await.unwrap_or_else(|failure| (Err(failure), Report::default()))
+    answer.await.unwrap_or_else(|failure| (Err(failure), FileReport::default()))
 }
 
 fn is_torn(answer: &Result<Applied, Failure>) -> bool {

@@ -23,7 +23,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::delivery::{Report, locked};
+use super::delivery::{FileReport, locked};
 use crate::{
     hosts::{Managed, observe::unix_ms},
     pki,
@@ -311,7 +311,7 @@ impl Origin<'_> {
     }
 
     /// Records the host's report about the transfer.
-    pub(super) fn note(&self, hosts: &BTreeMap<NodeName, Managed>, report: &Report) {
+    pub(super) fn note(&self, hosts: &BTreeMap<NodeName, Managed>, report: &FileReport) {
         let mut state = self.relay.state();
         if report.is_shared && state.serving.contains(self.node) {
             state.holders.entry(self.digest).or_default().insert(self.node.clone());

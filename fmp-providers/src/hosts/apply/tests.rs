@@ -152,7 +152,7 @@ fn upload_action(digest: Digest, bytes: u64, before: Before) -> Action {
 async fn a_program_is_uploaded_compressed_or_not() {
     for packing in [Packing::Plain, Packing::Gzip] {
         let mut lab = Lab::new();
-        lab.provider = lab.provider.packed(packing);
+        lab.provider.packing = packing;
         let stored = lab.provider.store.put(&vec![7_u8; 3 << 20][..]).unwrap();
         let action = upload_action(stored.digest, stored.size, Before::Absent);
         assert_eq!(lab.apply(action.clone()).await.unwrap(), Applied::Done);
@@ -193,7 +193,7 @@ async fn a_damaged_upload_leaves_no_file() {
 async fn a_file_that_is_damaged_on_this_computer_is_reported_and_not_sent_again() {
     for packing in [Packing::Plain, Packing::Gzip] {
         let mut lab = Lab::new();
-        lab.provider = lab.provider.packed(packing);
+        lab.provider.packing = packing;
         let stored = lab.provider.store.put(&b"tool"[..]).unwrap();
         let blob = match packing {
             Packing::Plain => stored.path.clone(),

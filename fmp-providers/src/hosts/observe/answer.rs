@@ -18,7 +18,7 @@ use super::{
     facts::{FactLines, facts},
     health, packages,
     redacted::Redaction,
-    sections::{Sections, UnreadableAnswer},
+    sections::{Sections, UnreadableAnswer, absolute},
     texts::Texts,
     units::Units,
     volume,
@@ -100,11 +100,6 @@ fn units_seen(
 fn running(sections: &Sections<'_>, units: &Units<'_>) -> BTreeSet<String> {
     let commands = sections.lines("running").map(|file| file.rsplit_once('.').map_or(file, |(name, _)| name));
     commands.map(str::to_owned).chain(units.running()).collect()
-}
-
-/// Removes the `.` before a path. The probe looks up paths relative to the root, such as `./etc/hosts`.
-pub(super) fn absolute(path: &str) -> &str {
-    path.strip_prefix('.').unwrap_or(path)
 }
 
 fn ledger(texts: &Texts<'_>, cluster_id: &str) -> BTreeMap<String, LedgerEntry> {

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fmt::Write as _};
 use fmp_core::{profile::Directories, resource::Holding, role::RESOLVER};
 use fmp_exec::provider::HostQuestions;
 
-use super::health;
+use super::{facts::sysctl_path, health};
 use crate::{
     hosts::{DISK, FOREIGN, REDACT, SUM},
     transport::quote,
@@ -145,11 +145,6 @@ pub(super) fn script(ask: &HostQuestions, directories: &Directories, nonce: &str
 pub(crate) fn installers() -> String {
     let lines: Vec<String> = INSTALLERS.iter().map(|(name, path)| format!("{name} {path}")).collect();
     lines.join("\n")
-}
-
-/// Returns the path of the kernel's file for the sysctl `name`.
-pub(super) fn sysctl_path(name: &str) -> String {
-    format!("/proc/sys/{}", name.replace('.', "/"))
 }
 
 /// Returns the path of `ctr`, the client of containerd. If the questions name no `ctr`, the path is the link that FMP installs

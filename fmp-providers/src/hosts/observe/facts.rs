@@ -13,7 +13,6 @@ use fmp_core::{
 use fmp_exec::provider::HostQuestions;
 
 use super::{
-    ask::sysctl_path,
     listeners::listeners,
     sections::{Sections, UnreadableAnswer},
     texts::Texts,
@@ -220,6 +219,11 @@ fn address(line: &str) -> Option<(Ipv4Addr, Option<u8>)> {
     let word = line.split_whitespace().skip_while(|word| *word != "inet").nth(1)?;
     let (address, prefix) = word.split_once('/').map_or((word, None), |(address, prefix)| (address, Some(prefix)));
     Some((address.parse().ok()?, prefix.and_then(|prefix| prefix.parse().ok()).filter(|prefix| *prefix <= 32)))
+}
+
+/// Returns the path of the kernel's file for the sysctl `name`.
+pub(super) fn sysctl_path(name: &str) -> String {
+    format!("/proc/sys/{}", name.replace('.', "/"))
 }
 
 #[cfg(test)]

@@ -25,7 +25,7 @@ use std::{
 
 use fmp_core::{
     NodeName,
-    observed::{Fact, Host, Observed},
+    observed::{Fact, Host, Observation, Observed},
     profile::Directories,
 };
 use fmp_exec::provider::{HostQuestions, Questions};
@@ -69,7 +69,7 @@ pub(super) async fn observe(
     credentials: &HostCredentials,
     program: Option<&str>,
     ask: &Questions,
-) -> Observed {
+) -> Observation {
     let nonce = pki::random::<32>().map(|bytes| Arc::<str>::from(pki::hex(&bytes)));
     let mut probes = JoinSet::new();
     let mut hosts = BTreeMap::new();
@@ -99,7 +99,11 @@ pub(super) async fn observe(
         hosts.insert(node, answer.map_or_else(|error| Fact::Unknown(error_with_causes(&error)), Fact::Known));
     }
     let not_asked = || Fact::Unknown("hosts don't know which machines exist".to_owned());
-    Observed { now: unix_ms() / 1000, machines: not_asked(), hosts, other_keys, etcd: seen.etcd, api: seen.api }
+    let observed =
+        Observed { now: unix_ms() / 1000, machines: not_asked(), hosts, other_keys, etcd: seen.etcd, api: seen.api };
+    let mut observation = Observation::from(observed);
+    observation.details.etcd_versions = seen.etcd_versions;
+    observation
 }
 
 impl ObserveError {

@@ -15,7 +15,7 @@ use zeroize::Zeroizing;
 
 use super::{
     HostCredentials,
-    answer::absolute,
+    sections::absolute,
     sections::{Sections, UnreadableAnswer},
 };
 

@@ -83,6 +83,11 @@ pub(crate) fn unexpected_line(section: &str, line: &str) -> UnreadableAnswer {
     UnreadableAnswer::Foreign { section: section.to_owned(), line: line.chars().take(80).collect() }
 }
 
+/// Removes the `.` before a path. The probe looks up paths relative to the root, such as `./etc/hosts`.
+pub(super) fn absolute(path: &str) -> &str {
+    path.strip_prefix('.').unwrap_or(path)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

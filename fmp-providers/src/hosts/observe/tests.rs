@@ -404,7 +404,7 @@ async fn etcds_data_is_looked_for_in_the_profiles_folder() {
     lab.write_file("/data/etcd/member/wal", "");
     assert!(!observe_host(&lab, HostQuestions::default()).await.etcd_data);
     let etcd = "/data/etcd".to_owned();
-    lab.provider = lab.provider.keeping(Directories { etcd, ..Directories::default() });
+    lab.provider.directories = Directories { etcd, ..Directories::default() };
     assert!(observe_host(&lab, HostQuestions::default()).await.etcd_data);
 }
 

@@ -29,7 +29,8 @@ use russh::{
 use tokio::time::timeout;
 
 use super::{
-    SshClient, endpoint::ENVIRONMENT, host_key::is_rsa, login::Client, settings::LoginSettings, settings::is_usual_key,
+    SshClient, endpoint::ENVIRONMENT, handshake::Client, host_key::is_rsa, settings::LoginSettings,
+    settings::is_usual_key,
 };
 
 type Agent = AgentClient<Box<dyn AgentStream + Send + Unpin>>;

@@ -4,14 +4,14 @@ use std::{borrow::Cow, sync::Arc, time::Duration};
 
 use russh::{
     Preferred, cipher,
-    client::{self, AuthResult, DisconnectReason, Handle},
-    keys::PublicKeyOrCertificate,
+    client::{self, AuthResult, Handle},
 };
 
 use super::{
     Counters, Endpoint, SshClient,
     client::{ATTEMPTS, PasswordFor},
     dial,
+    handshake::{Client, HandshakeError},
     host_key::Trusted,
     keys::{KeyOffers, KeySource, SignError},
     password,
@@ -45,40 +45,6 @@ const CHANNEL_MESSAGES: usize = 1024;
 const CIPHERS: &[cipher::Name] =
     &[cipher::AES_128_GCM, cipher::AES_256_GCM, cipher::CHACHA20_POLY1305, cipher::AES_256_CTR, cipher::AES_128_CTR];
 
-/// FMP's side of the SSH protocol. It only checks the server's host key.
-#[derive(Debug)]
-pub(super) struct Client {
-    trusted: Trusted,
-}
-
-/// Why the handshake has failed: an error of the protocol, or a host key that FMP does not trust.
-#[derive(Debug)]
-pub(super) enum HandshakeError {
-    Protocol(russh::Error),
-    Distrust(TransportError),
-}
-
-impl From<russh::Error> for HandshakeError {
-    fn from(error: russh::Error) -> Self {
-        Self::Protocol(error)
-    }
-}
-
-impl client::Handler for Client {
-    type Error = HandshakeError;
-
-    async fn check_server_key(&mut self, seen: &PublicKeyOrCertificate) -> Result<bool, HandshakeError> {
-        self.trusted.check(seen).map(|()| true).map_err(HandshakeError::Distrust)
-    }
-
-    async fn disconnected(&mut self, reason: DisconnectReason<HandshakeError>) -> Result<(), HandshakeError> {
-        match reason {
-            DisconnectReason::ReceivedDisconnect(_) => Ok(()),
-            DisconnectReason::Error(error) => Err(error),
-        }
-    }
-}
-
 /// Connects to a host and logs in.
 pub(super) async fn login(
     settings: &LoginSettings,
@@ -89,14 +55,14 @@ pub(super) async fn login(
     for _ in 0..MAX_CONNECTIONS {
         let handle = handshake(&settings.endpoint, Trusted::of(settings), counters).await?;
         match offer_keys(settings, handle, &mut offers).await? {
-            Answer::Accepted(handle) => {
+            KeyVerdict::Accepted(handle) => {
                 offers.left.front().into_iter().for_each(|offer| client.remember_accepted(&offer.public));
                 return Ok(handle);
             }
             // The user may take longer to answer than the server waits for a login. So FMP asks while no connection is open.
-            Answer::Locked => unlock_first(&mut offers, client).await,
-            Answer::Refused if offers.left.is_empty() => break,
-            Answer::Refused => {}
+            KeyVerdict::Locked => unlock_first(&mut offers, client).await,
+            KeyVerdict::Refused if offers.left.is_empty() => break,
+            KeyVerdict::Refused => {}
         }
     }
     log_in_with_password(settings, client, counters, offers).await
@@ -130,7 +96,7 @@ async fn log_in_with_password(
 }
 
 /// The answer of a server to the keys on one connection.
-enum Answer {
+enum KeyVerdict {
     /// The first of the keys that are left was accepted.
     Accepted(Handle<Client>),
     /// The first of the keys that are left would be accepted, but it has a passphrase.
@@ -161,13 +127,13 @@ async fn offer_keys(
     settings: &LoginSettings,
     mut handle: Handle<Client>,
     offers: &mut KeyOffers,
-) -> Result<Answer, TransportError> {
+) -> Result<KeyVerdict, TransportError> {
     let offering = async {
         let user = &settings.endpoint.user;
         let mut is_closed_at_once = true;
         if offers.left.is_empty() {
             match handle.authenticate_none(user).await {
-                Ok(AuthResult::Success) => return Ok(Answer::Accepted(handle)),
+                Ok(AuthResult::Success) => return Ok(KeyVerdict::Accepted(handle)),
                 Ok(AuthResult::Failure { remaining_methods, .. }) => {
                     offers.is_password_accepted |= password::is_accepted(&remaining_methods);
                 }
@@ -177,30 +143,30 @@ async fn offer_keys(
         while let Some(offer) = offers.left.front() {
             if handle.is_closed() {
                 let lost = || handshake_error(&settings.endpoint, russh::Error::Disconnect);
-                return if is_closed_at_once { Err(lost()) } else { Ok(Answer::Refused) };
+                return if is_closed_at_once { Err(lost()) } else { Ok(KeyVerdict::Refused) };
             }
             is_closed_at_once = false;
             let mut name = offer.name.clone();
             match offer.authenticate(&mut handle, user, offers.agent.as_mut()).await {
-                Ok(AuthResult::Success) => return Ok(Answer::Accepted(handle)),
+                Ok(AuthResult::Success) => return Ok(KeyVerdict::Accepted(handle)),
                 // The server would refuse a password without the key, so FMP must not ask for one.
                 Ok(AuthResult::Failure { partial_success: true, .. }) => {
                     offers.tried.push(name + ", which the server accepts only together with a password or code");
                     offers.left.clear();
-                    return Ok(Answer::Refused);
+                    return Ok(KeyVerdict::Refused);
                 }
                 Ok(AuthResult::Failure { remaining_methods, .. }) => {
                     offers.is_password_accepted |= password::is_accepted(&remaining_methods);
                 }
                 Err(SignError::Connection) => {}
-                Err(SignError::Locked) => return Ok(Answer::Locked),
+                Err(SignError::Locked) => return Ok(KeyVerdict::Locked),
                 Err(SignError::Agent) => name.push_str(", for which the SSH agent does not sign"),
                 Err(SignError::Key) => name.push_str(", which only the SSH agent can use"),
             }
             offers.tried.push(name);
             offers.left.pop_front();
         }
-        Ok(Answer::Refused)
+        Ok(KeyVerdict::Refused)
     };
     let late = || Err(handshake_error(&settings.endpoint, russh::Error::ConnectionTimeout));
     tokio::time::timeout(LOGIN_TIMEOUT, offering).await.unwrap_or_else(|_| late())

@@ -25,6 +25,7 @@ use super::{
 mod client;
 mod config;
 mod endpoint;
+mod handshake;
 mod host_key;
 mod keys;
 mod known_hosts;

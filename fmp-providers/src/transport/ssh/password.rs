@@ -7,7 +7,7 @@ use russh::{
 
 use fmp_core::Secret;
 
-use super::login::Client;
+use super::handshake::Client;
 
 /// Whether a server that offers these methods can accept a password.
 pub(super) fn is_accepted(methods: &MethodSet) -> bool {

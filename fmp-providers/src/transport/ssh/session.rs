@@ -18,7 +18,7 @@ use tokio::{
     sync::{Mutex, OwnedSemaphorePermit, Semaphore},
 };
 
-use super::{Endpoint, SshClient, client::PasswordFor, login::Client};
+use super::{Endpoint, SshClient, client::PasswordFor, handshake::Client};
 use crate::transport::{
     Input, Output, Stream, TransportError,
     frame::{Frame, Rights, StartProgress},

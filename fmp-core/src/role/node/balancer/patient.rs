@@ -13,10 +13,7 @@ use std::fmt::Write as _;
 
 use super::{MAX_CONNECTIONS, MAX_SESSION_TIME_AFTER_RELOAD, authority};
 use crate::{
-    role::{
-        common::{Common, STRING_WRITE_ERROR},
-        paths::READY_PORT,
-    },
+    role::{common::Common, paths::READY_PORT},
     spec::SharedAddress,
 };
 
@@ -86,7 +83,7 @@ backend mains
     );
     write_servers(&mut text, common, "check");
     write_usable(&mut text, common);
-    write!(
+    _ = write!(
         text,
         "
 # Whether an API server accepts connections and answers a greeting.
@@ -96,10 +93,9 @@ backend living
     default-server {}
 ",
         pace.checks
-    )
-    .expect(STRING_WRITE_ERROR);
+    );
     write_servers(&mut text, common, "check");
-    write!(
+    _ = write!(
         text,
         "
 # Whether an API server is ready. It may take its time.
@@ -110,8 +106,7 @@ backend ready
     timeout check 10s
     default-server {READY_CHECKS}
 "
-    )
-    .expect(STRING_WRITE_ERROR);
+    );
     let trust = authority(common);
     write_servers(&mut text, common, &format!("check check-ssl verify required ca-file {trust} verifyhost kubernetes"));
     text
@@ -124,7 +119,7 @@ backend ready
 /// that is cut off from the others reaches no ready API server, and no majority of the servers in `living`.
 fn write_usable(text: &mut String, common: &Common<'_>) {
     let majority = common.spec.mains().count() / 2 + 1;
-    write!(
+    _ = write!(
         text,
         "
 frontend usable
@@ -138,22 +133,20 @@ frontend usable
     acl some_ready nbsrv(ready) gt 0
     monitor fail if !of_server !some_ready !most_live
 "
-    )
-    .expect(STRING_WRITE_ERROR);
+    );
     for (name, main) in common.spec.mains() {
         let is_asked = format!("{{ hdr_sub(x-haproxy-server-state) address={}; }}", main.address);
-        write!(
+        _ = write!(
             text,
             "    monitor fail if {is_asked} some_live !{{ srv_is_up(living/{name}) }}
     monitor fail if {is_asked} most_live some_ready !{{ srv_is_up(ready/{name}) }}
 "
-        )
-        .expect(STRING_WRITE_ERROR);
+        );
     }
 }
 
 fn write_servers(text: &mut String, common: &Common<'_>, options: &str) {
     for (name, main) in common.spec.mains() {
-        writeln!(text, "    server {name} {}:6443 {options}", main.address).expect(STRING_WRITE_ERROR);
+        _ = writeln!(text, "    server {name} {}:6443 {options}", main.address);
     }
 }

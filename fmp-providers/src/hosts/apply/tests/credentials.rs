@@ -40,7 +40,7 @@ fn remove_credentials(lab: &Lab) {
 
 #[tokio::test]
 async fn credentials_are_only_in_their_file_and_only_root_can_read_it() {
-    let mut lab = Lab::new().signing_in();
+    let mut lab = Lab::new().with_registry_credentials();
     let action = write_action_with_credentials(Before::Absent, &mut lab);
     assert_eq!(lab.apply(action.clone()).await.unwrap(), Applied::Done);
     assert_eq!((lab.read(PATH), mode(&lab.path("a", PATH))), (file_with_credentials(CREDENTIALS), 0o600));
@@ -51,7 +51,7 @@ async fn credentials_are_only_in_their_file_and_only_root_can_read_it() {
 
 #[tokio::test]
 async fn only_root_can_open_the_file_before_the_credentials_are_written() {
-    let mut lab = Lab::new().signing_in();
+    let mut lab = Lab::new().with_registry_credentials();
     // If the script set the mode only after writing the credentials, a program that has already opened the file could read them.
     lab.add_program("chmod", r#"stat -c %a "$2" >>"$FMP_ROOT/modes"; exec /bin/chmod "$@""#);
     let action = write_action_with_credentials(Before::Absent, &mut lab);
@@ -61,7 +61,7 @@ async fn only_root_can_open_the_file_before_the_credentials_are_written() {
 
 #[tokio::test]
 async fn existing_variables_of_the_same_names_do_not_reach_other_programs() {
-    let mut lab = Lab::new().signing_in();
+    let mut lab = Lab::new().with_registry_credentials();
     lab.add_program("sha256sum", r#"env >>"$FMP_ROOT/environment"; exec /usr/bin/sha256sum "$@""#);
     lab.add_variables(&["credentials=x", "text=x", "line=x", "value=x"]);
     lab.write_file(PATH, &file_with_credentials("b3RoZXI6Y2FuYXJ5"));
@@ -74,7 +74,7 @@ async fn existing_variables_of_the_same_names_do_not_reach_other_programs() {
 
 #[tokio::test]
 async fn other_credentials_are_replaced_and_never_shown() {
-    let mut lab = Lab::new().signing_in();
+    let mut lab = Lab::new().with_registry_credentials();
     lab.write_file(PATH, &file_with_credentials("b3RoZXI6Y2FuYXJ5"));
     let blind = write_action_with_credentials(Before::Absent, &mut lab);
     let Applied::Stale(mismatch) = lab.apply(blind).await.unwrap() else { panic!() };
@@ -118,7 +118,7 @@ async fn a_file_that_needs_credentials_is_not_written_without_them() {
 #[tokio::test]
 async fn an_error_says_why_credentials_can_not_be_read() {
     let mut lab = Lab::new();
-    lab.provider = lab.provider.signing_in(Err("auth.json can't be read".to_owned()));
+    lab.provider.credentials.registry = Some(Err("auth.json can't be read".to_owned()));
     let action = write_action_with_credentials(Before::Absent, &mut lab);
     assert!(lab.apply(action).await.unwrap_err().to_string().contains("auth.json can't be read"));
 }
@@ -135,7 +135,7 @@ async fn temporary_files_of_a_killed_run_are_removed_with_the_file() {
 
 #[tokio::test]
 async fn the_mark_in_other_files_is_not_replaced() {
-    let mut lab = Lab::new().signing_in();
+    let mut lab = Lab::new().with_registry_credentials();
     let content = lab.add_text(&file_with_credentials(MARK));
     let file = FileWrite { path: "/etc/fmp/x".into(), mode: 0o644, content, before: Before::Absent };
     lab.apply(Action::WriteFiles { files: vec![file], remove: Vec::new() }).await.unwrap();
@@ -146,8 +146,8 @@ async fn the_mark_in_other_files_is_not_replaced() {
 async fn the_registry_and_the_storage_for_backups_get_their_own_credentials() {
     let keys = fmp_core::credentials::read_storage_keys("aws_access_key_id=a\naws_secret_access_key=canary\n").unwrap();
     let encoded = String::from_utf8(keys.expose().to_vec()).unwrap();
-    let mut lab = Lab::new().signing_in();
-    lab.provider = lab.provider.storing_backups(Ok(keys));
+    let mut lab = Lab::new().with_registry_credentials();
+    lab.provider.credentials.storage = Some(Ok(keys));
     let of_storage = fmp_core::credentials::storage_file(MARK);
     let mut action = write_action_with_credentials(Before::Absent, &mut lab);
     let path = fmp_core::paths::BACKUP_STORAGE_KEYS;

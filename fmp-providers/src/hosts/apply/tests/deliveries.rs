@@ -26,7 +26,7 @@ pub(super) fn install(lab: &mut Lab, program: &str, version: u32) -> Action {
     let (digest, size, source) = (stored.digest, stored.size, SourceKind::File);
     let lock: Lock = [Entry { name, version, digest, size, kind, source, manifest: None }].into_iter().collect();
     let provider = std::mem::replace(&mut lab.provider, Lab::new().provider);
-    lab.provider = provider.installing(&lock);
+    lab.provider = provider.with_bundle(&lock);
     let path = store_path(&digest, NAME).into();
     Action::Upload { name: NAME.into(), digest, path, bytes: size, before: Before::Absent }
 }

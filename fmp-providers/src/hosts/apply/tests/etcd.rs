@@ -48,7 +48,7 @@ async fn a_member_that_was_ready_once_does_not_start_as_a_new_one() {
 async fn etcds_data_folder_is_set_by_the_profile() {
     let mut lab = Lab::new();
     let etcd = "/data/etcd".to_owned();
-    lab.provider = lab.provider.keeping(Directories { etcd, ..Directories::default() });
+    lab.provider.directories = Directories { etcd, ..Directories::default() };
     lab.add_program("systemctl", "");
     lab.write_file("/var/lib/fmp/cluster-id", "c0ffee\n");
     lab.write_file("/data/etcd/lost+found", "");

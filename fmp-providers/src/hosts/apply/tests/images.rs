@@ -38,7 +38,7 @@ fn store_action((archive, bytes): (Digest, u64), manifest: &str, before: Before)
 async fn an_image_is_stored_where_the_registry_reads_it() {
     for packing in [Packing::Plain, Packing::Gzip] {
         let mut lab = Lab::new();
-        lab.provider = lab.provider.packed(packing);
+        lab.provider.packing = packing;
         let action = store_action(archive(&lab, &["manifest", "config", "layer"]), "manifest", Before::Absent);
         assert_eq!(lab.apply(action.clone()).await.unwrap(), Applied::Done);
         for content in ["manifest", "config", "layer"] {
@@ -240,7 +240,7 @@ async fn an_image_that_the_bundle_no_longer_has_is_unpinned_with_the_next_bundle
         let mut references = vec![REFERENCE, "registry.k8s.io/pause:3.9"];
         references.extend(other);
         let provider = std::mem::replace(&mut lab.provider, Lab::new().provider);
-        lab.provider = provider.installing(&bundle(&references));
+        lab.provider = provider.with_bundle(&bundle(&references));
         lab.cx.epoch = epoch;
         lab.write_file("held", "");
         assert_eq!(lab.apply(pull_action()).await.unwrap(), Applied::Done);

@@ -34,8 +34,8 @@ fn the_program_is_used_if_the_lock_has_it() {
     let name = NAME.parse().unwrap();
     let (version, kind, source) = ("1".to_owned(), Kind::Binary, SourceKind::File);
     let lock: Lock = [Entry { name, version, digest, size: 1, kind, source, manifest: None }].into_iter().collect();
-    assert_eq!(Lab::new().provider.installing(&lock).program, Some(store_path(&digest, NAME)));
-    assert_eq!(Lab::new().provider.installing(&Lock::default()).program, None);
+    assert_eq!(Lab::new().provider.with_bundle(&lock).program, Some(store_path(&digest, NAME)));
+    assert_eq!(Lab::new().provider.with_bundle(&Lock::default()).program, None);
 }
 
 #[tokio::test]

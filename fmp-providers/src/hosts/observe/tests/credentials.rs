@@ -43,7 +43,7 @@ fn file_state<'h>(host: &'h Host, name: &str) -> &'h FileSeen {
 
 #[tokio::test]
 async fn an_observation_shows_only_whether_credentials_are_the_clusters() {
-    let lab = Lab::new().signing_in();
+    let lab = Lab::new().with_registry_credentials();
     for (name, credentials) in [("ours", CREDENTIALS), ("other", OTHER_CREDENTIALS), ("mark", MARK)] {
         lab.write_file(&path(name), &file_with_credentials(credentials));
     }
@@ -60,7 +60,7 @@ async fn an_observation_shows_only_whether_credentials_are_the_clusters() {
 
 #[tokio::test]
 async fn neither_the_credentials_nor_their_length_are_visible() {
-    let lab = Lab::new().signing_in();
+    let lab = Lab::new().with_registry_credentials();
     lab.write_file(&path("ours"), &file_with_credentials(CREDENTIALS));
     lab.write_file(&path("other"), &file_with_credentials(OTHER_CREDENTIALS));
     let hosts = [observe_files(&lab, &["ours", "other"]).await, observe_files(&lab, &["ours", "other"]).await];
@@ -75,7 +75,7 @@ async fn neither_the_credentials_nor_their_length_are_visible() {
 
 #[tokio::test]
 async fn lines_that_fmp_would_not_write_are_hidden() {
-    let lab = Lab::new().signing_in();
+    let lab = Lab::new().with_registry_credentials();
     let lines = [
         "  authorization = [",
         "\"bearer\tCANARY\"",
@@ -118,7 +118,7 @@ fn files_written_by_fmp(keys: &str) -> Vec<(String, String)> {
 async fn files_that_fmp_has_written_are_observed_unchanged() {
     let ca = "ca = \"\"\"\n-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n\"\"\"\n";
     for keys in ["credentials = 'file:x'\n", ca, ""] {
-        let lab = Lab::new().signing_in();
+        let lab = Lab::new().with_registry_credentials();
         let files = files_written_by_fmp(keys);
         assert!(!files.is_empty());
         files.iter().for_each(|(path, text)| lab.write_file(path, &text.replace(MARK, CREDENTIALS)));
@@ -140,7 +140,7 @@ async fn a_file_with_credentials_is_unknown_if_the_clusters_can_not_be_read() {
         Some(file_with_credentials(OTHER)),
         "the cluster has no credentials, so these are others"
     );
-    lab.provider = lab.provider.signing_in(Err("auth.json can't be read".to_owned()));
+    lab.provider.credentials.registry = Some(Err("auth.json can't be read".to_owned()));
     let host = observe_files(&lab, &["some"]).await;
     assert_eq!(host.files[&path("some")], Fact::Unknown("auth.json can't be read".to_owned()));
 }

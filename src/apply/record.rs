@@ -7,33 +7,18 @@ use fmp_core::{
     observed::Observed,
     spec::SettingsVersion,
 };
-use fmp_exec::{Applied, Context, Questions, provider::HostQuestions};
+use fmp_exec::{Applied, Context};
 use fmp_plan::{Action, Standing, Step, step::Subject};
 use fmp_providers::driver::lease::Lease;
 use miette::{IntoDiagnostic as _, miette};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use crate::{
-    Cluster,
-    apply::{self, Report, RunEnd},
-    cluster::checkout,
-    redact::redact,
-};
-
-/// Asks the mains only for what the record and the lease need.
-pub(super) async fn observe(cluster: &Cluster) -> crate::Result<Observed> {
-    let main = HostQuestions { main: true, ..HostQuestions::default() };
-    let questions = Questions {
-        hosts: cluster.spec.mains().map(|(name, _)| (name.clone(), main.clone())).collect(),
-        kinds: ["ConfigMap".to_owned()].into(),
-        ..Questions::default()
-    };
-    Ok(crate::observe::observe(&cluster.connections()?.providers, &Context::default(), &questions).await)
-}
+use super::{Report, RunEnd, lease_of};
+use crate::{Cluster, cluster::checkout, history, redact::redact};
 
 /// Updates the record after a run, if all steps of its last plan are done. A run that did nothing because its plan had to wait
 /// has applied no file.
-pub(crate) async fn after_run(cluster: &Cluster, report: &Report, observed: Observed) {
+pub(super) async fn after_run(cluster: &Cluster, report: &Report, observed: Observed) {
     let is_complete = report.last.as_ref().map_or(report.is_in_sync(), |last| last.outcome.complete());
     if is_complete && matches!(report.end, RunEnd::Planned(_)) {
         update(cluster, observed, report.plan.standing()).await;
@@ -42,7 +27,7 @@ pub(crate) async fn after_run(cluster: &Cluster, report: &Report, observed: Obse
 
 /// Updates the record of a cluster that was in sync already, if the file differs from the recorded one, or if the checkout lacks
 /// the recorded commit. That is the case after a branch was applied and then squashed.
-pub(crate) async fn in_sync(cluster: &Cluster, observed: Observed) {
+pub(super) async fn in_sync(cluster: &Cluster, observed: Observed) {
     let recorded = AppliedFile::read(&observed).filter(|record| {
         let digest = record.history.first().map(|last| last.digest.as_str());
         record.text == AppliedFile::text_to_record(&redact(&cluster.text))
@@ -65,10 +50,10 @@ async fn update(cluster: &Cluster, observed: Observed, standing: Standing) {
 }
 
 async fn try_update(cluster: &Cluster, mut observed: Observed, standing: Standing) -> miette::Result<()> {
-    let lease = apply::lease_of(cluster, &observed).await?;
+    let lease = lease_of(cluster, &observed).await?;
     // Each run has a new epoch. If this one has the next, no other run has changed the record since the observation.
     if lease.record().epoch != observed.newest_epoch() + 1 {
-        observed = observe(cluster).await?;
+        observed = history::observe(cluster).await?;
     }
     let commit = checkout::commit_to_record(cluster.folder(), &observed, standing);
     let written = write(cluster, &lease, &observed, commit.as_deref()).await;

@@ -1,11 +1,10 @@
 //! The record in the cluster of which versions of `cluster.toml` were applied, by whom and when.
 
-pub(crate) mod record;
-
 use fmp_core::{
     applied::{Application, AppliedFile, Difference},
-    observed::Fact,
+    observed::{Fact, Observed},
 };
+use fmp_exec::{Context, Questions, provider::HostQuestions};
 use miette::miette;
 use serde::Serialize;
 
@@ -42,7 +41,7 @@ pub struct Entry {
 /// # Errors
 /// The API does not answer, or the cluster has no record.
 pub async fn history(cluster: &Cluster) -> Result<History> {
-    let observed = record::observe(cluster).await?;
+    let observed = observe(cluster).await?;
     if let Fact::Unknown(why) = &observed.api {
         return Err(miette!(help = "`fmp status` shows what runs", "the API does not answer: {why}").into());
     }
@@ -53,4 +52,15 @@ pub async fn history(cluster: &Cluster) -> Result<History> {
         |(Application { time, user, host, digest, before: _ }, changes)| Entry { time, user, host, digest, changes };
     let entries = record.history.iter().cloned().zip(record.changes()).map(entry).collect();
     Ok(History { text: record.text, entries })
+}
+
+/// Asks the mains only for what the record and the lease need.
+pub(crate) async fn observe(cluster: &Cluster) -> Result<Observed> {
+    let main = HostQuestions { main: true, ..HostQuestions::default() };
+    let questions = Questions {
+        hosts: cluster.spec.mains().map(|(name, _)| (name.clone(), main.clone())).collect(),
+        kinds: ["ConfigMap".to_owned()].into(),
+        ..Questions::default()
+    };
+    Ok(crate::observe::observe(&cluster.connections()?.providers, &Context::default(), &questions).await)
 }

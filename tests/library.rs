@@ -1,0 +1,99 @@
+//! Operates a simulated cluster through the library alone, as a program does that embeds FMP.
+
+use std::{
+    fs,
+    path::PathBuf,
+    sync::{Arc, Mutex},
+};
+
+use fmp::{
+    Cluster, Files, Message,
+    apply::{Options, Refusal},
+    doctor::Kind,
+    observe::QuestionSet,
+    planner::Standing,
+};
+use tempfile::TempDir;
+
+const CLUSTER: &str = include_str!("../fixtures/sim-7/cluster.toml");
+
+/// The files of a simulated cluster in a new folder.
+fn files() -> (TempDir, Files) {
+    let folder = tempfile::tempdir().expect("a folder can be created");
+    let mut files = Files::from(folder.path().join("cluster.toml"));
+    files.store = Some(folder.path().join("store"));
+    fs::write(&files.file, CLUSTER).expect("the file can be written");
+    (folder, files)
+}
+
+#[tokio::test]
+async fn a_program_installs_examines_and_destroys_a_cluster() {
+    let (_folder, files) = files();
+    let cluster = Cluster::open(files.clone()).unwrap();
+    assert_eq!(fmp::check(&cluster).await.unwrap().absent.len(), 7);
+
+    let prepared = fmp::apply::prepare(&cluster, None).await.unwrap().unwrap();
+    assert!(prepared.carry_out(Options::default()).await.unwrap().is_in_sync());
+    assert!(fmp::status(&cluster).await.unwrap().healthy);
+    assert_eq!(fmp::history(&cluster).await.unwrap().entries.len(), 1);
+
+    let world = cluster.connections().unwrap().world.clone().unwrap();
+    world.change(|world| world.stop(&"work-1".parse().unwrap(), "kubelet.service")).await.unwrap();
+    let diagnosis = fmp::doctor(&cluster).await.unwrap();
+    let stopped = diagnosis.problems.iter().find(|problem| problem.kind == Kind::UnitDown).unwrap();
+    assert_eq!((stopped.subject.as_str(), diagnosis.plan.standing()), ("work-1", Standing::Steps));
+
+    let lines = Arc::new(Mutex::new(Vec::new()));
+    let heard = lines.clone();
+    let listener = move |message: Message<'_>| heard.lock().unwrap().push(format!("{message:?}"));
+    fmp::destroy(files.clone(), &cluster.spec().name, listener).await.unwrap();
+    assert!(lines.lock().unwrap()[0].contains("deleted the simulated cluster"));
+    assert_eq!(fmp::check(&Cluster::open(files).unwrap()).await.unwrap().absent.len(), 7);
+}
+
+#[tokio::test]
+async fn a_saved_plan_for_another_file_is_refused() {
+    let (_folder, files) = files();
+    let cluster = Cluster::open(files.clone()).unwrap();
+    let saved = cluster.plan(&cluster.observe(QuestionSet::Plan).await.unwrap()).unwrap();
+    fs::write(&files.file, format!("{CLUSTER}\n[nodes.work-1.labels]\nzone = \"a\"\n")).unwrap();
+    let changed = Cluster::open(files).unwrap();
+    let Err(Refusal::OutOfDate(reasons)) = fmp::apply::prepare(&changed, Some(saved)).await.unwrap() else {
+        panic!("the plan is not out of date");
+    };
+    assert!(reasons[0].starts_with("cluster.toml has changed"), "{reasons:?}");
+}
+
+#[tokio::test]
+async fn a_saved_plan_that_breaks_a_rule_is_refused() {
+    let (_folder, files) = files();
+    let cluster = Cluster::open(files).unwrap();
+    let mut saved = cluster.plan(&cluster.observe(QuestionSet::Plan).await.unwrap()).unwrap();
+    saved.steps.iter_mut().for_each(|step| step.after.clear());
+    let refusal = fmp::apply::prepare(&cluster, Some(saved)).await.unwrap().unwrap_err();
+    assert!(matches!(refusal, Refusal::Invalid(_)), "{refusal}");
+}
+
+/// Such a plan would delete every object of the manifests.
+#[tokio::test]
+async fn a_cluster_that_was_opened_without_its_manifests_gets_no_plan() {
+    let (_folder, files) = files();
+    let cluster = Cluster::open_machines(files).unwrap();
+    let error = fmp::apply::prepare(&cluster, None).await.unwrap_err();
+    assert!(error.to_string().contains("without its manifests"), "{error}");
+    assert_eq!(error.help().as_deref(), Some("open it with `Cluster::open`"));
+}
+
+/// `tokio::spawn` accepts only futures that can move between threads.
+#[tokio::test]
+async fn the_functions_can_run_in_tasks() {
+    let (folder, files) = files();
+    let to: PathBuf = folder.path().join("backups");
+    let task = tokio::spawn(async move {
+        let cluster = Cluster::open(files)?;
+        fmp::doctor(&cluster).await?;
+        fmp::backup(&cluster, to).await
+    });
+    let error = task.await.unwrap().unwrap_err();
+    assert!(error.to_string().contains("no section [backup]"), "{error}");
+}
