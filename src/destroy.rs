@@ -70,7 +70,7 @@ fn why_not_ours(spec: &Spec, name: &NodeName, node: &Node, host: &Host) -> Optio
     };
     let consent = Spec::word_that_adopted(name);
     (!spec.is_adopted(name)).then(|| {
-        format!("{sign}; if everything on this host may be removed that FMP has installed there, agree with `consent = [\"{consent}\"]`")
+        format!("{sign}; to remove everything that FMP installed on this host, write `consent = [\"{consent}\"]`")
     })
 }
 

@@ -73,7 +73,7 @@ fn check_copy(plan: &Plan, case: &Case, world: &World) -> miette::Result<()> {
     let first = differs(&theirs)
         .or_else(|| theirs.steps.iter().find(|step| !plan.steps.contains(step)).map(|step| step.id.clone()));
     Err(miette!(
-        help = "this is a mistake in fmp's simulator: please report it with the output of `fmp observe`",
+        help = "this is a bug in fmp's simulator: please report it with the output of `fmp observe`",
         "the simulated copy differs from the cluster: it would need another plan, first at {}",
         first.map_or_else(|| "the order of steps".to_owned(), |id| id.to_string())
     ))

@@ -42,7 +42,7 @@ impl fmt::Display for Refusal {
             Self::Unfit(findings) => return ApplyError::Unfit(findings.clone()).fmt(f),
             Self::Upgrade(obstacles) => return write!(f, "{obstacles}\nnothing was changed"),
             Self::Invalid(rules) => {
-                ("this plan is invalid and can't be carried out; fmp has not made it, or it was changed:", rules)
+                ("this plan is invalid and can't be carried out; it was edited, or not made by fmp:", rules)
             }
             Self::OutOfDate(reasons) => ("the plan is out of date: nothing was changed", reasons),
         };

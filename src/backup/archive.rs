@@ -119,7 +119,9 @@ fn unpack(stream: impl Read, folder: &Path, wanted: &WantedContent) -> miette::R
             continue;
         }
         let name = plain_name(&entry.path().map_err(damaged)?).filter(|_| kind.is_file());
-        let name = name.ok_or_else(|| miette!(help = TAKE_ANOTHER, "it has something else than files in it"))?;
+        let name = name.ok_or_else(|| {
+            miette!(help = TAKE_ANOTHER, "it contains an entry that is not a regular file with a plain name")
+        })?;
         if description.is_none() {
             let read = read_description(&name, &mut entry, wanted)?;
             left.clone_from(&read.files);
@@ -164,7 +166,7 @@ fn read_description(name: &str, content: &mut impl Read, wanted: &WantedContent)
     if name != DESCRIPTION {
         return Err(miette!(
             help = TAKE_ANOTHER,
-            "it is no backup of fmp: it begins with {name}, not with {DESCRIPTION}"
+            "it is not an fmp backup: it begins with {name}, not with {DESCRIPTION}"
         ));
     }
     let read: Result<Backup, _> = serde_json::from_reader(content.take(LARGEST_DESCRIPTION));

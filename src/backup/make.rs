@@ -78,7 +78,7 @@ pub async fn storage_note(cluster: &Cluster, Saved { path, node, .. }: &Saved) -
     let time = id_and_time_of_backup(&cluster.spec.name, name).map(|(_, time)| time);
     match read_note(link).await.ok().flatten().and_then(|note| note.stored) {
         Some(StorageNote { problem: Some(problem), .. }) => {
-            Some(format!("the storage has not done all of its part: {problem}"))
+            Some(format!("the backup storage reported a problem: {problem}"))
         }
         Some(StorageNote { newest, .. }) if newest == time => None,
         _ => Some(format!("{node} is still storing it in the bucket; `fmp backup list` shows it when it is there")),
@@ -123,7 +123,7 @@ async fn fetch(link: &impl Transport, made: &MadeBackup, to: &Path) -> miette::R
     file.as_file().sync_all().into_diagnostic().wrap_err_with(at)?;
     // The file is read again, because a mounted share may store something else than what was written.
     if fmp_bundle::digest_of(file.path()).into_diagnostic().wrap_err_with(at)? != made.digest {
-        return Err(miette!("{} has another digest than the backup on the main", at()));
+        return Err(miette!("{} does not match the digest of the backup on the main", at()));
     }
     file.persist(&path).map_err(|failed| failed.error).into_diagnostic().wrap_err_with(at)?;
     Ok(path)

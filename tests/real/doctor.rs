@@ -74,7 +74,7 @@ fn finds_missing_controllers(lab: &Lab) {
     for main in MAINS {
         lab.sh(main, "systemctl stop kube-scheduler.service");
     }
-    has_error(lab, "cluster: error: lease: no scheduler works: new pods stay pending");
+    has_error(lab, "cluster: error: lease: no scheduler is active: new pods stay pending");
     lab.fmp(&["apply", "--yes"]).exits(0);
     has_no_errors(lab, "no problems found");
 }

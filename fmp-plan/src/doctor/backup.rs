@@ -34,7 +34,7 @@ fn storage_failure(wanted: &Backups, name: &NodeName, last: &BackupNote) -> Opti
         subject: name.to_string(),
         kind: Kind::Backup,
         severity: Severity::Warning,
-        what: "its last backup is not stored as wanted in the bucket".to_owned(),
+        what: "storing its last backup in the bucket did not fully succeed".to_owned(),
         evidence: vec![evidence],
         cause: format!("{} does not answer, or its keys do not permit it", bucket.endpoint),
         fix: Fix::Hand(format!(
@@ -74,7 +74,7 @@ fn storage_age_problem(
         severity: Severity::Warning,
         what: what.to_owned(),
         evidence: vec![evidence],
-        cause: "the timers have not run yet, the mains were off, the storage refuses backups, or the line to it is too slow for `every`"
+        cause: "the timers have not run yet, the mains were off, the storage refuses backups, or the connection to it is too slow for `every`"
             .to_owned(),
         fix: Fix::Hand("make a backup now with `fmp backup`, which says what the storage answers".to_owned()),
     })

@@ -103,7 +103,7 @@ fn problem(
     let cause = if seen.not_before > now {
         "the clock of this computer or of the main that signed it is wrong"
     } else {
-        not_renewed.unwrap_or("its node renews it without `fmp`, and could not")
+        not_renewed.unwrap_or("automatic renewal on its node failed")
     };
     let issues = |step: &Step| {
         let Action::IssueCertificates { certificates } = &step.action else { return false };
@@ -113,9 +113,9 @@ fn problem(
     let by_hand = if seen.authority {
         "replace this authority in three phases, with its table under [keys] in cluster.toml"
     } else if not_renewed.is_none() {
-        "run `systemctl start fmp-renew` on the node, and read in `journalctl -u fmp-renew` why it fails"
+        "run `systemctl start fmp-renew` on the node, then look for the error in `journalctl -u fmp-renew`"
     } else {
-        "read in `fmp plan` why it is not renewed"
+        "run `fmp plan` to see why it is not renewed"
     };
     Some(Problem {
         subject: name.to_string(),

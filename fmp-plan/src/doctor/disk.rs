@@ -49,7 +49,7 @@ fn copy_problem(cluster: &Cluster<'_>, name: &NodeName) -> Option<Problem> {
     let evidence: Vec<String> = [&note.uuid].into_iter().chain(note.members.values()).filter_map(describe).collect();
     // From version 3 of the settings on, a single disk is mounted by its name. LVM always finds its disks by their UUIDs.
     let is_found_by_id = cluster.spec.settings < SettingsVersion::V3 || !note.members.is_empty();
-    let cause = "the disk of a replaced machine or a clone is attached";
+    let cause = "a cloned disk, or the disk of a replaced machine, is attached";
     (!evidence.is_empty()).then(|| Problem {
         subject: name.to_string(),
         kind: Kind::DiskCopy,
@@ -97,7 +97,7 @@ fn slow_disk_problem(name: &NodeName, fsync: &Latencies) -> Option<Problem> {
         severity: if took_us > HEARTBEAT_INTERVAL_US { Severity::Error } else { Severity::Warning },
         what: format!("the disk is slow: one in a hundred writes of etcd takes {} or longer", ms(took_us)),
         evidence: vec![format!("{} writes since etcd started; etcd advises at most {}", fsync.total, ms(MAX_WRITE_US))],
-        cause: "the disk itself is slow, or other programs write much to it".to_owned(),
+        cause: "the disk itself is slow, or other programs write to it heavily".to_owned(),
         fix: Fix::Hand(
             "give etcd's data directory an SSD of its own (`fio --fdatasync=1` measures a disk), or find what else writes \
              to this one"

@@ -173,7 +173,7 @@ fn unhealthy_member_problem(
         },
         evidence,
         cause,
-        fix: cluster.fix(fixes, waits, || "read in `fmp plan` what can be done about this member".to_owned()),
+        fix: cluster.fix(fixes, waits, || "run `fmp plan` to see what can be done about this member".to_owned()),
     }
 }
 

@@ -31,7 +31,7 @@ fn problem(cluster: &Cluster<'_>, kind: KeyKind) -> Option<Problem> {
         severity: Severity::Warning,
         what: format!("the replacement of a key under [keys.{kind}] has not ended"),
         evidence: vec![format!("the keys {numbers} are accepted, and key {newest} has existed for {age_days} days")],
-        cause: "the next edit of cluster.toml was not made".to_owned(),
+        cause: "the key rotation was started, but cluster.toml was not edited for its next phase".to_owned(),
         fix: Fix::Hand(format!("write {next} under [keys.{kind}], and apply")),
     })
 }

@@ -65,9 +65,9 @@ fn controller_problem(cluster: &Cluster<'_>, lease: &LeaseSeen) -> Problem {
         kind: Kind::Lease,
         severity: Severity::Error,
         what: match lease.name.as_str() {
-            "kube-scheduler" => "no scheduler works: new pods stay pending".to_owned(),
-            "kube-controller-manager" => "no controller-manager works: lost pods are not replaced".to_owned(),
-            other => format!("the lease {other} has expired: no instance of this controller works"),
+            "kube-scheduler" => "no scheduler is active: new pods stay pending".to_owned(),
+            "kube-controller-manager" => "no controller-manager is active: lost pods are not replaced".to_owned(),
+            other => format!("the lease {other} has expired: no instance of this controller is active"),
         },
         evidence: std::iter::once(lease_evidence(lease))
             .chain(cluster.spec.mains().map(|(name, _)| state(name)))
@@ -98,8 +98,7 @@ pub(super) fn silent_kubelet_problem(cluster: &Cluster<'_>, name: &NodeName) -> 
         severity: Severity::Error,
         what: "its kubelet no longer reports, although its Node is still marked Ready".to_owned(),
         evidence: vec![expired_lease_evidence(cluster, name)?, format!("kubelet {}", seen.kubelet_version)],
-        cause: "the kubelet stopped just now, or no controller-manager works, which would mark the Node not Ready"
-            .to_owned(),
+        cause: "the kubelet stopped just now, or no controller-manager is active to mark the Node not Ready".to_owned(),
         fix: if is_down {
             cluster.fix_unit(name, KUBELET)
         } else {

@@ -104,12 +104,12 @@ fn problem(cluster: &Cluster<'_>, trouble: Trouble, pods: &[&PodSeen]) -> Proble
             "have been starting for more than ten minutes",
             "a volume, ConfigMap or Secret that they mount does not exist, the pod network can't be set up, or a large image \
              is still being pulled",
-            "read under Events in `fmp kubectl -- describe pod` what they wait for",
+            "run `fmp kubectl -- describe pod`; its Events show what they wait for",
         ),
         Trouble::Fails => (
             Kind::PodFails,
             "do not keep running",
-            "their program ends, or something that they mount is missing",
+            "their container exits, or something that they mount is missing",
             "read `fmp kubectl -- logs --previous` and `fmp kubectl -- describe pod`",
         ),
     };

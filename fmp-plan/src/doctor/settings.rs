@@ -38,7 +38,7 @@ fn faults_of_earlier_settings(spec: &Spec) -> Vec<String> {
         return faults;
     }
     if let Some(storage) = spec.storage.as_ref().filter(|_| spec.profile.host.kernel_is == KernelIs::Own) {
-        faults.push("a node stays down after a boot if its disk comes more than 90 seconds late".to_owned());
+        faults.push("a node stays down after a boot if its disk takes more than 90 seconds to appear".to_owned());
         if storage.logical.is_none() {
             faults.push("disks are mounted by their UUID, so a copy of a disk may be mounted instead".to_owned());
         }

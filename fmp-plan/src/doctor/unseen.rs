@@ -24,7 +24,7 @@ pub(super) fn of_cluster(cluster: &Cluster<'_>) -> Option<Problem> {
         unanswered_question("pods of the cluster's DNS", &health.dns).filter(|_| asks_names),
         unanswered_question("Services of type LoadBalancer", &health.load_balancers),
     ];
-    problem(check::CLUSTER, unanswered, "the API answers other questions; for this one it is too slow, or refuses it")
+    problem(check::CLUSTER, unanswered, "the API server is reachable, but this request timed out or was refused")
 }
 
 /// Reports unanswered questions to a host that answers other questions.
@@ -60,11 +60,9 @@ fn problem(subject: &str, unanswered: impl IntoIterator<Item = Option<String>>, 
         subject: subject.to_owned(),
         kind: Kind::Unseen,
         severity: Severity::Warning,
-        what: "some questions of the doctor got no answer, so there may be problems that it does not see".to_owned(),
+        what: "some checks could not be completed, so `fmp doctor` may have missed problems".to_owned(),
         evidence,
         cause: cause.to_owned(),
-        fix: Fix::Hand(
-            "run `fmp doctor` again; if the answers are still missing, check these things by hand".to_owned(),
-        ),
+        fix: Fix::Hand("run `fmp doctor` again; if these checks still fail, do them by hand".to_owned()),
     })
 }

@@ -29,7 +29,7 @@ pub(super) fn version_skew_problem(cluster: &Cluster<'_>) -> Option<Problem> {
         subject: check::CLUSTER.to_owned(),
         kind: Kind::VersionSkew,
         severity: Severity::Error,
-        what: format!("{} components of Kubernetes are too old for others that run", broken.len()),
+        what: format!("{} Kubernetes components are too old for other running components", broken.len()),
         evidence: broken.into_iter().map(|demand| format!("required: {demand}")).collect(),
         cause: "their hosts did not answer during an upgrade, or a version was changed by hand".to_owned(),
         fix: cluster.fix(raises, waits, by_hand),

@@ -20,7 +20,7 @@ pub(super) fn running_commands_problem(name: &NodeName, host: &Host) -> Option<P
         severity: Severity::Warning,
         what: "commands of a run of fmp are still running".to_owned(),
         evidence: host.running.iter().cloned().collect(),
-        cause: "another `fmp apply` is running, or one was killed and its commands go on".to_owned(),
+        cause: "another `fmp apply` is running, or one was killed and left its commands running".to_owned(),
         fix: Fix::Hand("nothing has to be done: the next `fmp apply` waits until they have ended".to_owned()),
     })
 }

@@ -28,7 +28,7 @@ pub(super) fn check_step(step: &Step, findings: &mut Findings) {
         }
     }
     if let Some(name) = invalid_name(&step.action) {
-        findings.add(Rule::Name, &step.id, format!("`{name}` is no name of what it is about"));
+        findings.add(Rule::Name, &step.id, format!("`{name}` is not a valid name for what this step changes"));
     }
     match &step.action {
         Action::WriteFiles { files, .. } => {
@@ -163,7 +163,7 @@ pub(super) fn check_texts(plan: &Plan, findings: &mut Findings) {
     }
     for (digest, text) in &plan.texts {
         if Digest::of(&**text) != *digest {
-            findings.add(Rule::Text, digest, "the text that stands there has another digest");
+            findings.add(Rule::Text, digest, "the text stored under this digest does not match it");
         }
         if !used.contains(digest) {
             findings.add(Rule::Text, digest, "no step writes it");

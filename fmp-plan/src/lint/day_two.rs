@@ -54,7 +54,7 @@ pub(super) fn check(graph: &Graph<'_>, findings: &mut Findings) {
         }
     }
     if graph.plan.budgets.get(&crate::step::Budget::Mains).is_some_and(|mains| *mains != 1) {
-        findings.add(Rule::Budget, "mains", "one main at a time is disrupted, whatever else a cluster could spare");
+        findings.add(Rule::Budget, "mains", "the budget must be 1: only one main may be disrupted at a time");
     }
 }
 
@@ -115,7 +115,7 @@ impl NodeSteps {
         check_order(graph, Rule::Emptying, (&self.drain, &self.uncordon), findings);
         check_order(graph, Rule::Emptying, (&self.kubelet, &self.uncordon), findings);
         if self.uncordon.is_empty() && self.delete.is_empty() {
-            findings.add(Rule::Emptying, &graph.step(*drain).id, "empties a node that nothing gives back");
+            findings.add(Rule::Emptying, &graph.step(*drain).id, "drains a node that no step uncordons or deletes");
         }
     }
 

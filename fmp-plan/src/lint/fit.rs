@@ -27,12 +27,12 @@ pub(super) fn check(plan: &Plan, step: &Step, findings: &mut Findings) {
 fn check_subject(step: &Step, findings: &mut Findings) {
     let (is, should) = (Target::of(&step.subject), table::target_of_action(&step.action));
     if is != should {
-        let what = format!("is done to {}, and can be done only to {}", is.description(), should.description());
+        let what = format!("targets {}, but its action applies only to {}", is.description(), should.description());
         findings.add(Rule::Subject, &step.id, what);
     }
     let called_after = step.id.as_str().split('/').next().unwrap_or_default();
     if let Some(node) = step.node().filter(|node| node.as_str() != called_after) {
-        findings.add(Rule::Subject, &step.id, format!("is done to {node}, and called after {called_after}"));
+        findings.add(Rule::Subject, &step.id, format!("targets {node}, but its id begins with {called_after}"));
     }
 }
 
@@ -43,7 +43,7 @@ fn check_disrupts(plan: &Plan, step: &Step, findings: &mut Findings) {
     };
     if step.disrupts != takes && !(step.disrupts.is_empty() && cordons_leaving_node(plan, &step.action)) {
         let what = format!(
-            "says that it takes away {}; it takes away {}",
+            "declares that it disrupts {}, but its action disrupts {}",
             listed_capabilities(&step.disrupts),
             listed_capabilities(&takes)
         );
@@ -66,7 +66,7 @@ fn listed_capabilities(capabilities: &BTreeSet<Capability>) -> String {
 fn check_unit(plan: &Plan, step: &Step, findings: &mut Findings) {
     let Some(node) = step.node() else {
         if step.unit.is_some() {
-            findings.add(Rule::Unit, &step.id, "belongs to a unit of disruption, and no node is disrupted");
+            findings.add(Rule::Unit, &step.id, "belongs to a unit of disruption, but targets no node");
         }
         return;
     };
@@ -83,14 +83,16 @@ fn check_unit(plan: &Plan, step: &Step, findings: &mut Findings) {
     match (&step.unit, due) {
         // First members wait for each other, so none of their steps may wait for a slot.
         (None, Some(_)) if starts_first_member(plan, node) => {}
-        (None, Some(_)) => findings.add(Rule::Unit, &step.id, "takes something away and belongs to no unit"),
+        (None, Some(_)) => {
+            findings.add(Rule::Unit, &step.id, "disrupts its node, but belongs to no unit of disruption")
+        }
         (Some(unit), Some(budget)) if *unit != (Disruption { node: node.clone(), budget }) => {
             let what =
                 format!("belongs to the unit of {} ({:?}), not to that of {node} ({budget:?})", unit.node, unit.budget);
             findings.add(Rule::Unit, &step.id, what);
         }
         (Some(unit), None) if unit.node != *node || !has_part(unit) => {
-            findings.add(Rule::Unit, &step.id, "belongs to a unit that it has no part in");
+            findings.add(Rule::Unit, &step.id, "belongs to an unrelated unit of disruption");
         }
         (Some(_), Some(_) | None) | (None, None) => {}
     }
@@ -139,7 +141,11 @@ pub(super) fn check_units_of_written_files(plan: &Plan, findings: &mut Findings)
             && !of_node
             && unit.is_some_and(|unit| mains.contains(&unit) && step.unit.as_ref() != Some(&unit))
         {
-            findings.add(Rule::Unit, &step.id, "is taken up by restarts of a unit that it does not belong to");
+            findings.add(
+                Rule::Unit,
+                &step.id,
+                "takes effect through the restarts of a unit of disruption, but is not in that unit",
+            );
         }
     }
 }
@@ -155,8 +161,8 @@ fn check_watch(step: &Step, findings: &mut Findings) {
     };
     let is_on_its_node = step.watch.as_ref().is_none_or(|check| Some(table::node_of_check(check)) == node);
     if !right {
-        findings.add(Rule::Watch, &step.id, "is not awaited by what tells that it is done");
+        findings.add(Rule::Watch, &step.id, "has a readiness check that does not fit its action, or lacks one");
     } else if !is_on_its_node {
-        findings.add(Rule::Watch, &step.id, "is awaited on another node");
+        findings.add(Rule::Watch, &step.id, "has a readiness check on another node");
     }
 }

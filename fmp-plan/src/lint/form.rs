@@ -26,7 +26,7 @@ pub(super) fn check(plan: &Plan, findings: &mut Findings) {
     check_sorted(&hosts, Rule::Waiting, findings);
     check_sorted(&waiting, Rule::Waiting, findings);
     if plan.waiting.iter().skip(hosts.len()).any(|item| !item.what.contains('/')) {
-        findings.add(Rule::Waiting, "waiting", "a whole host stands after what is on hosts");
+        findings.add(Rule::Waiting, "waiting", "hosts must be listed before resources");
     }
     for item in plan.waiting.iter().filter(|item| item.until.trim().is_empty()) {
         findings.add(Rule::Waiting, &item.what, "does not say what it waits for");

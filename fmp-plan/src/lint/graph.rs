@@ -41,7 +41,7 @@ impl<'a> Graph<'a> {
         }
         let cycles = points_on_cycles(&self.after);
         for &at in &cycles {
-            findings.add(Rule::Cycle, &self.step(at).id, "waits for itself, perhaps by way of others");
+            findings.add(Rule::Cycle, &self.step(at).id, "depends on itself, directly or through other steps");
         }
         // If steps form a cycle, a cycle of their units adds no information.
         if cycles.is_empty() {

@@ -49,11 +49,15 @@ fn chains<'a>(graph: &Graph<'a>, findings: &mut Findings) -> BTreeMap<&'a str, C
             _ => continue,
         };
         let Some(url) = url else {
-            findings.add(Rule::Membership, &step.id, "starts a member that its own list does not name");
+            findings.add(
+                Rule::Membership,
+                &step.id,
+                "starts an etcd member that is missing from the step's member list",
+            );
             continue;
         };
         if chains.entry(url).or_default().insert(link, at).is_some() {
-            findings.add(Rule::Membership, &step.id, format!("does to {url} what another step does too"));
+            findings.add(Rule::Membership, &step.id, format!("repeats another step's change to the etcd member {url}"));
         }
     }
     chains
@@ -72,7 +76,11 @@ fn check_complete_change(graph: &Graph<'_>, url: &str, chain: &Chain, findings: 
     let steps: Vec<usize> = chain.values().copied().collect();
     let first = &graph.step(steps[0]).id;
     if !missing.is_empty() {
-        findings.add(Rule::Membership, first, format!("{url} is left half changed: no {missing:?}"));
+        findings.add(
+            Rule::Membership,
+            first,
+            format!("the change to the etcd member {url} lacks the steps {missing:?}"),
+        );
     }
     let hosts: BTreeSet<Option<&NodeName>> = steps.iter().map(|&at| graph.step(at).subject.node()).collect();
     if hosts.len() > 1 {
@@ -93,7 +101,7 @@ fn check_changes_do_not_overlap(graph: &Graph<'_>, chains: &BTreeMap<&str, Chain
             let is_in_order = graph.all_before(other.0).contains(&one.1) || graph.all_before(one.0).contains(&other.1);
             if !is_in_order {
                 let (one, other) = (&graph.step(one.0).id, &graph.step(other.0).id);
-                findings.add(Rule::Membership, other, format!("may be under way together with {one}"));
+                findings.add(Rule::Membership, other, format!("may run at the same time as {one}"));
             }
         }
     }
@@ -104,13 +112,17 @@ fn check_first_members(graph: &Graph<'_>, findings: &mut Findings) {
     for (_, step) in graph.steps() {
         let Action::BootstrapEtcd { members } = &step.action else { continue };
         if step.subject.node().is_none_or(|node| !members.contains_key(node)) {
-            findings.add(Rule::Birth, &step.id, "is not among the first members that it names");
+            findings.add(
+                Rule::Birth,
+                &step.id,
+                "bootstraps etcd on a node that is missing from the initial member list",
+            );
         }
         if members.values().collect::<BTreeSet<_>>().len() < members.len() {
-            findings.add(Rule::Birth, &step.id, "names two members by one URL");
+            findings.add(Rule::Birth, &step.id, "gives two etcd members the same peer URL");
         }
         if first.is_some_and(|first| first != members) {
-            findings.add(Rule::Birth, &step.id, "names other first members than its siblings");
+            findings.add(Rule::Birth, &step.id, "lists different initial etcd members than another bootstrap step");
         }
         first = first.or(Some(members));
     }
@@ -122,7 +134,7 @@ fn check_lost_changes(graph: &Graph<'_>, findings: &mut Findings) {
     let continuations = graph.steps().filter(|(_, step)| matches!(step.action, Action::ContinueEtcd { .. }));
     for (at, (_, step)) in continuations.enumerate() {
         if !is_agreed {
-            findings.add(Rule::Birth, &step.id, "ends the etcd before without a consent");
+            findings.add(Rule::Birth, &step.id, "replaces the existing etcd cluster without a `lose-changes` consent");
         }
         if at > 0 {
             findings.add(Rule::Birth, &step.id, "starts a second etcd");

@@ -90,7 +90,7 @@ impl<'a> Hosts<'a> {
     ) {
         let id = &graph.step(at).id;
         if holders.is_empty() {
-            findings.add(Rule::Lender, id, format!("nobody lends {what}"));
+            findings.add(Rule::Lender, id, format!("names no host that holds {what}"));
         }
         // A host that copies from itself needs no earlier step.
         let other_holders = holders.iter().filter(|holder| graph.step(at).subject.node() != Some(holder));
@@ -101,7 +101,11 @@ impl<'a> Hosts<'a> {
         }
         let before = graph.all_before(at);
         for (holder, _) in brought.into_iter().filter(|(_, step)| !before.contains(step)) {
-            findings.add(Rule::Lender, id, format!("{holder} lends {what} before it has it"));
+            findings.add(
+                Rule::Lender,
+                id,
+                format!("needs {what} from {holder}, but does not wait for the step that puts it there"),
+            );
         }
     }
 

@@ -119,7 +119,7 @@ fn an_archive_that_is_no_backup_is_refused() {
     let mut header = tar::Header::new_gnu();
     header.set_size(1);
     other.append_data(&mut header, "etc/passwd", &b"x"[..]).unwrap();
-    is_refused(&other.into_inner().unwrap(), "it is no backup of fmp");
+    is_refused(&other.into_inner().unwrap(), "it is not an fmp backup");
 }
 
 #[test]

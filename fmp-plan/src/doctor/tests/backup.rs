@@ -128,6 +128,6 @@ fn backups_that_the_bucket_lacks_are_found() {
     let refused = Some(StorageNote { newest: None, problem: Some("403 AccessDenied".to_owned()) });
     assert_eq!(
         whats([stored(1), refused, None]),
-        ["its last backup is not stored as wanted in the bucket: 403 AccessDenied"]
+        ["storing its last backup in the bucket did not fully succeed: 403 AccessDenied"]
     );
 }

@@ -275,7 +275,7 @@ fn a_controller_without_a_holder_is_found() {
     let lab = changed_lab(|lab| expire(lab, "kube-scheduler"));
     check(&lab, &[("cluster", Kind::Lease, false)]);
     let reported = only_problem(&lab);
-    assert_eq!(reported.what, "no scheduler works: new pods stay pending");
+    assert_eq!(reported.what, "no scheduler is active: new pods stay pending");
     assert_eq!(reported.evidence[0], "kube-scheduler renewed its lease 300 s ago; it lasts 15 s");
     let lab = changed_lab(|lab| {
         expire(lab, "kube-controller-manager");
@@ -284,7 +284,7 @@ fn a_controller_without_a_holder_is_found() {
         }
     });
     let reported = problems(&lab).into_iter().find(|problem| problem.kind == Kind::Lease).unwrap();
-    assert_eq!(reported.what, "no controller-manager works: lost pods are not replaced");
+    assert_eq!(reported.what, "no controller-manager is active: lost pods are not replaced");
     assert_eq!(reported.cause, "it does not run on any main that answers");
     assert!(matches!(reported.fix, Fix::Apply(steps) if steps.len() == 3));
 }

@@ -38,7 +38,7 @@ fn faults_that_newer_settings_correct_are_named_with_the_key() {
         found.map(|problem| problem.what).collect::<Vec<_>>()
     };
     let faults = [
-        "a node stays down after a boot if its disk comes more than 90 seconds late",
+        "a node stays down after a boot if its disk takes more than 90 seconds to appear",
         "disks are mounted by their UUID, so a copy of a disk may be mounted instead",
         "the first volume of a pod closes /home to all users but root",
     ];

@@ -80,7 +80,7 @@ fn fill(
         let bad = match end {
             Ok(()) if draft.is_whole() => return Ok(failed),
             Ok(()) => {
-                last = format!("{source} has another content");
+                last = format!("the file from {source} does not have the expected digest");
                 draft.restart()?;
                 // If several sources sent parts, it is unknown which part is damaged. The first source is dropped, and the next
                 // attempt shows whether it was the cause.

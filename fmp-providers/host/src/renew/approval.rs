@@ -112,7 +112,7 @@ impl Cluster {
         let user = word(&spec["username"]);
         let is_of_user = |node: &&Value| user.strip_prefix("system:node:") == node["metadata"]["name"].as_str();
         let node = items(&self.nodes).find(is_of_user).filter(|node| !node["metadata"]["labels"][WORKER].is_null());
-        let node = node.ok_or_else(|| format!("{user} is no work node of this cluster"))?;
+        let node = node.ok_or_else(|| format!("{user} is not a work node of this cluster"))?;
         let signer = word(&spec["signerName"]);
         let subject = |common_name: &str, group: Option<&str>, names: BTreeSet<String>| CertificateSubject {
             common_name: common_name.to_owned(),

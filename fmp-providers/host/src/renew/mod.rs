@@ -113,7 +113,10 @@ impl Node {
         let turn = self.files.check_runs().and_then(|()| Turn::take(|| self.api(), &self.renewals.node));
         let turn = match turn {
             Err(problem) if is_urgent && files::is_clock_right()? => {
-                answer::explain(&format!("renews its certificates nevertheless: {}", problem.message));
+                answer::explain(&format!(
+                    "a certificate is about to expire, so this node renews now despite this problem: {}",
+                    problem.message
+                ));
                 None
             }
             turn => Some(turn?),
