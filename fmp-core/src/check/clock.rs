@@ -14,7 +14,7 @@ pub(super) fn time_service(host: &CheckedHost<'_>) -> Vec<Finding> {
     match (host.profile.host.time_service, host.facts.clock_sync) {
         (TimeService::Optional, _) | (TimeService::Required, ClockSync::Synchronised) => Vec::new(),
         (TimeService::Required, ClockSync::Unsynchronised) => {
-            host.error(format!("no time service sets the clock, {} asks for one", host.requirement_source()), fix)
+            host.error(format!("no time service sets the clock, but {} requires one", host.requirement_source()), fix)
         }
         (TimeService::Required, ClockSync::Unknown) => {
             host.warning("whether a time service sets the clock is unknown".to_owned(), fix)

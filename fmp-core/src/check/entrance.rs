@@ -48,7 +48,8 @@ pub(super) fn entrance(host: &CheckedHost<'_>) -> Vec<Finding> {
     let Some(VirtualAddresses { addresses, section, port }) = host.virtual_addresses else { return Vec::new() };
     let mut findings = Vec::new();
     for program in host.missing_programs(PROGRAMS.into_iter()) {
-        let message = format!("`{program}` is not installed, `kind = \"keepalived\"` under [{section}] asks for it");
+        let message =
+            format!("`{program}` is not installed, but `kind = \"keepalived\"` under [{section}] requires it");
         findings.extend(host.error(message, host.install_instruction(program)));
     }
     findings.extend(port.iter().flat_map(|port| ports::port_conflicts(host, *port, "the API's entrance")));

@@ -31,7 +31,7 @@ pub(super) fn programs(host: &CheckedHost<'_>) -> Vec<Finding> {
     let missing = host.missing_programs(required.filter(|program| !has_runc || *program != "runc"));
     let finding = |program: &str| {
         host.error(
-            format!("`{program}` is not installed, {} asks for it", host.requirement_source()),
+            format!("`{program}` is not installed, but {} requires it", host.requirement_source()),
             host.install_instruction(program),
         )
     };
@@ -41,8 +41,10 @@ pub(super) fn programs(host: &CheckedHost<'_>) -> Vec<Finding> {
 pub(super) fn modules(host: &CheckedHost<'_>) -> Vec<Finding> {
     let missing = host.profile.host.modules_to_load().filter(|module| !host.facts.modules.contains(*module));
     let finding = |module: &str| {
-        let message =
-            format!("kernel module {module} is neither built in nor found, {} asks for it", host.requirement_source());
+        let message = format!(
+            "kernel module {module} is neither built in nor found, but {} requires it",
+            host.requirement_source()
+        );
         host.error(message, format!("`modprobe {module}`; if that fails, install the kernel's modules"))
     };
     missing.flat_map(finding).collect()

@@ -23,7 +23,7 @@ pub(super) fn cpu(host: &CheckedHost<'_>) -> Vec<Finding> {
     if found >= wanted {
         return Vec::new();
     }
-    let message = format!("{found} processors, {} asks for {wanted}", host.requirement_source());
+    let message = format!("{found} processors, but {} requires {wanted}", host.requirement_source());
     host.error(message, format!("give the machine {wanted} processors"))
 }
 
@@ -35,7 +35,7 @@ pub(super) fn memory(host: &CheckedHost<'_>) -> Vec<Finding> {
     }
     let (found, least) = (BytesInUnit(found, MEMORY_GB), BytesInUnit(least, MEMORY_GB));
     let message =
-        format!("{found} GiB of memory, {} asks for {wanted} GB ({least} GiB usable)", host.requirement_source());
+        format!("{found} GiB of memory, but {} requires {wanted} GB ({least} GiB usable)", host.requirement_source());
     host.error(message, format!("give the machine {wanted} GB of memory"))
 }
 
@@ -84,7 +84,7 @@ pub(super) fn disk(host: &CheckedHost<'_>) -> Vec<Finding> {
         return Vec::new();
     }
     let message = format!(
-        "{} GB of disks, {} asks for {} GB",
+        "{} GB of disks, but {} requires {} GB",
         BytesInUnit(found, DISK_GB),
         host.requirement_source(),
         host.size.disk_gb
@@ -99,7 +99,7 @@ pub(super) fn root(host: &CheckedHost<'_>) -> Vec<Finding> {
         return Vec::new();
     }
     let (found, least) = (BytesInUnit(found, DISK_GB), BytesInUnit(least, DISK_GB));
-    let message = format!("the root file system has {found} GB, {} asks for {least} GB", host.requirement_source());
+    let message = format!("the root file system has {found} GB, but {} requires {least} GB", host.requirement_source());
     host.error(message, format!("enlarge the root file system to a disk of {wanted} GB"))
 }
 

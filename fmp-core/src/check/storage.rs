@@ -27,7 +27,7 @@ pub(super) fn storage(host: &CheckedHost<'_>) -> Vec<Finding> {
             });
             let finding = |(need, program): (Need, &str)| {
                 let what = if need == lvm::NEED { "LVM".to_owned() } else { storage.filesystem.to_string() };
-                let message = format!("`{program}` is not installed, {what} on its disk asks for it");
+                let message = format!("`{program}` is not installed, but {what} on its disk requires it");
                 host.error(message, host.install_instruction(program))
             };
             first.into_iter().flat_map(finding).collect()
@@ -47,7 +47,7 @@ fn small_root(host: &CheckedHost<'_>) -> Vec<Finding> {
         return Vec::new();
     }
     let message = format!(
-        "the root file system has {} GB and no disk is named for data, {} asks for {wanted} GB or a disk",
+        "the root file system has {} GB and no disk is named for data, but {} requires {wanted} GB or a disk",
         BytesInUnit(found, DISK_GB),
         host.requirement_source()
     );

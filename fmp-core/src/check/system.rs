@@ -76,7 +76,7 @@ pub(super) fn kernel(host: &CheckedHost<'_>) -> Vec<Finding> {
     if found.parse::<KernelVersion>().is_ok_and(|kernel| kernel >= wanted) {
         return Vec::new();
     }
-    let message = format!("the kernel is {found}, {} asks for {wanted} or later", host.requirement_source());
+    let message = format!("the kernel is {found}, but {} requires {wanted} or later", host.requirement_source());
     host.error(message, "update the operating system's kernel and boot it")
 }
 
@@ -85,7 +85,7 @@ pub(super) fn systemd(host: &CheckedHost<'_>) -> Vec<Finding> {
     if found >= wanted {
         return Vec::new();
     }
-    let message = format!("systemd is {found}, {} asks for {wanted} or later", host.requirement_source());
+    let message = format!("systemd is {found}, but {} requires {wanted} or later", host.requirement_source());
     host.error(message, "update the operating system")
 }
 

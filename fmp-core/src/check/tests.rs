@@ -93,28 +93,28 @@ fn a_good_host_has_no_findings() {
 }
 
 const CASES: &[(&str, Change, &str)] = &[
-    ("main-1", |f| f.cpus = 2, "cpu: 2 processors, profile fmp-23.12 asks for 4; give the machine 4 processors"),
+    ("main-1", |f| f.cpus = 2, "cpu: 2 processors, but profile fmp-23.12 requires 4; give the machine 4 processors"),
     (
         "main-1",
         |f| f.memory_bytes = 16_300_000_000,
-        "memory: 15.1 GiB of memory, profile fmp-23.12 asks for 16 GB (15.2 GiB usable); \
+        "memory: 15.1 GiB of memory, but profile fmp-23.12 requires 16 GB (15.2 GiB usable); \
          give the machine 16 GB of memory",
     ),
     (
         "work-1",
         |f| f.disks[0].bytes = 240 * GB,
-        "disk: 240.0 GB of disks, profile fmp-23.12 asks for 250 GB; add disks",
+        "disk: 240.0 GB of disks, but profile fmp-23.12 requires 250 GB; add disks",
     ),
-    ("work-1", |f| f.disks[0].name = "loop0".into(), "disk: 0.0 GB of disks, profile fmp-23.12 asks for 250 GB"),
+    ("work-1", |f| f.disks[0].name = "loop0".into(), "disk: 0.0 GB of disks, but profile fmp-23.12 requires 250 GB"),
     (
         "main-1",
         |f| f.root_bytes = 35 * GB,
-        "root: the root file system has 35.0 GB, profile fmp-23.12 asks for 36.0 GB",
+        "root: the root file system has 35.0 GB, but profile fmp-23.12 requires 36.0 GB",
     ),
     (
         "work-1",
         |f| f.root_bytes = 314 * GB,
-        "storage: the root file system has 314.0 GB and no disk is named for data, profile fmp-23.12 asks for 350 GB or a \
+        "storage: the root file system has 314.0 GB and no disk is named for data, but profile fmp-23.12 requires 350 GB or a \
          disk; name an empty disk under [nodes.work-1.storage]",
     ),
     ("main-1", |f| f.root_free_bytes = 5 * GB, "root-free: 5.0 GB free in the root file system; below 5.8 GB (15 %)"),
@@ -125,9 +125,13 @@ const CASES: &[(&str, Change, &str)] = &[
     ),
     ("main-1", |f| f.os_id = "debian".into(), "system: Ubuntu 22.04 (debian 22.04) is not allowed; profile fmp-23.12"),
     ("main-1", |f| f.os_version = "20.04".into(), "system: Ubuntu 22.04 (ubuntu 20.04) is not allowed"),
-    ("main-1", |f| f.kernel = "4.15.0-20-generic".into(), "kernel: the kernel is 4.15.0-20-generic, profile fmp-23.12"),
-    ("main-1", |f| f.kernel = "new".into(), "kernel: the kernel is new, profile fmp-23.12 asks for 4.18 or later"),
-    ("main-1", |f| f.systemd = 237, "systemd: systemd is 237, profile fmp-23.12 asks for 239 or later; update"),
+    (
+        "main-1",
+        |f| f.kernel = "4.15.0-20-generic".into(),
+        "kernel: the kernel is 4.15.0-20-generic, but profile fmp-23.12",
+    ),
+    ("main-1", |f| f.kernel = "new".into(), "kernel: the kernel is new, but profile fmp-23.12 requires 4.18 or later"),
+    ("main-1", |f| f.systemd = 237, "systemd: systemd is 237, but profile fmp-23.12 requires 239 or later; update"),
     ("main-1", |f| f.swap_bytes = 1 << 30, "swap: 1024 MiB of swap, profile fmp-23.12 allows none; `swapoff -a`"),
     (
         "main-1",
@@ -152,7 +156,7 @@ const CASES: &[(&str, Change, &str)] = &[
     (
         "main-1",
         |f| _ = f.programs.remove("conntrack"),
-        "program: `conntrack` is not installed, profile fmp-23.12 asks for it; `apt-get install conntrack`",
+        "program: `conntrack` is not installed, but profile fmp-23.12 requires it; `apt-get install conntrack`",
     ),
     ("main-1", |f| _ = f.modules.remove("overlay"), "module: kernel module overlay is neither built in nor found"),
     ("main-1", |f| _ = f.sysctls.remove("net.ipv4.ip_forward"), "sysctl: sysctl net.ipv4.ip_forward can't be set to 1"),
@@ -380,13 +384,13 @@ fn main_nodes_with_a_virtual_address_need_keepalived() {
     };
     let remove_keepalived: Change = |facts| _ = facts.programs.remove("keepalived");
     let remove_bash: Change = |facts| _ = facts.programs.remove("bash");
-    let asks = "`kind = \"keepalived\"` under [entrance.api] asks for it";
+    let requires = "`kind = \"keepalived\"` under [entrance.api] requires it";
     assert_eq!(host_findings("main-1", |_| ()), [""; 0]);
     assert_eq!(
         host_findings("main-1", remove_keepalived),
-        [format!("entrance: `keepalived` is not installed, {asks}")]
+        [format!("entrance: `keepalived` is not installed, but {requires}")]
     );
-    assert_eq!(host_findings("main-1", remove_bash), [format!("entrance: `bash` is not installed, {asks}")]);
+    assert_eq!(host_findings("main-1", remove_bash), [format!("entrance: `bash` is not installed, but {requires}")]);
     assert_eq!(host_findings("work-1", remove_keepalived), [""; 0]);
     let listen_with_tomcat: Change =
         |facts| _ = facts.listeners.insert(8443, Listener { owner: "tomcat.service".to_owned() });
@@ -453,7 +457,7 @@ fn a_program_in_a_users_profile_has_the_package_named_there() {
     let findings = host_findings(&spec, "work-1", |facts| _ = facts.programs.remove("emacs"));
     assert_eq!(
         findings,
-        ["program: `emacs` is not installed, profile own.toml asks for it; `apt-get install emacs-nox`"]
+        ["program: `emacs` is not installed, but profile own.toml requires it; `apt-get install emacs-nox`"]
     );
 }
 
@@ -468,8 +472,11 @@ fn work_nodes_with_a_virtual_address_need_keepalived() {
         let findings = host(&spec, &name.parse().unwrap(), &facts);
         findings.into_iter().map(|found| format!("{}: {}", found.check, found.message)).collect::<Vec<_>>()
     };
-    let asks = "`kind = \"keepalived\"` under [entrance.apps] asks for it";
-    assert_eq!(findings_without_keepalived("work-1"), [format!("entrance: `keepalived` is not installed, {asks}")]);
+    let requires = "`kind = \"keepalived\"` under [entrance.apps] requires it";
+    assert_eq!(
+        findings_without_keepalived("work-1"),
+        [format!("entrance: `keepalived` is not installed, but {requires}")]
+    );
     assert_eq!(findings_without_keepalived("main-1"), [""; 0]);
     let asked = |name: &str| questions(&spec, &spec.profile, spec.nodes[name].role).programs.contains("keepalived");
     assert!(asked("work-1") && !asked("main-1"));
@@ -539,7 +546,7 @@ fn a_machine_that_stores_images_is_asked_for_what_it_needs() {
     let root: Change = |facts| facts.root_bytes = 10 * GB;
     assert!(host_findings(root)[0].starts_with("root: the root file system has 10.0 GB"), "{:?}", host_findings(root));
     let archiver: Change = |facts| _ = facts.programs.remove("tar");
-    assert_eq!(host_findings(archiver), ["program: `tar` is not installed, profile fmp-23.12 asks for it"]);
+    assert_eq!(host_findings(archiver), ["program: `tar` is not installed, but profile fmp-23.12 requires it"]);
 }
 
 #[test]

@@ -15,8 +15,8 @@ fn a_node_with_disks_joined_by_lvm_needs_the_programs_of_lvm() {
     };
     let findings = storage_findings(host_findings(&spec, "work-1", |f| f.root_bytes = 60 * GB));
     let expected = [
-        "storage: `mkfs.ext4` is not installed, ext4 on its disk asks for it; `apt-get install e2fsprogs`",
-        "storage: `lvchange` is not installed, LVM on its disk asks for it; `apt-get install lvm2`",
+        "storage: `mkfs.ext4` is not installed, but ext4 on its disk requires it; `apt-get install e2fsprogs`",
+        "storage: `lvchange` is not installed, but LVM on its disk requires it; `apt-get install lvm2`",
     ];
     assert_eq!(findings, expected, "one program of each package");
     let findings = host_findings(&spec, "work-1", |f| {
@@ -36,7 +36,7 @@ fn a_node_with_a_disk_needs_the_programs_for_it_and_no_large_root() {
     let spec = spec::parse("cluster.toml", &text, &Profiles::shipped()).unwrap();
     let findings = host_findings(&spec, "work-1", |f| f.root_bytes = 60 * GB);
     assert!(
-        findings.iter().any(|finding| finding.starts_with("storage: `mkfs.xfs` is not installed, xfs on its disk")),
+        findings.iter().any(|finding| finding.starts_with("storage: `mkfs.xfs` is not installed, but xfs on its disk")),
         "{findings:?}"
     );
     let findings = host_findings(&spec, "work-1", |f| {

@@ -128,7 +128,7 @@ impl Cluster {
         let pem = STANDARD.decode(word(&spec["request"])).map_err(|error| error.to_string())?;
         let asked = fmp_pki::read_request(&String::from_utf8_lossy(&pem)).map_err(|error| error.to_string())?;
         if asked != expected {
-            return Err(format!("{user} may have {expected:?}, and asks for {asked:?}"));
+            return Err(format!("{user} requests {asked:?}, but is only allowed {expected:?}"));
         }
         let asked_usages: BTreeSet<&str> = spec["usages"].as_array().into_iter().flatten().map(word).collect();
         if asked_usages != BTreeSet::from(usages(signer)) {
@@ -144,7 +144,7 @@ impl Cluster {
         let mut others = self.servers.clone();
         if let Some(address) = recorded {
             if names != BTreeSet::from([format!("DNS:{own}"), format!("IP:{address}")]) {
-                return Err(format!("{own} has the address {address} in cluster.toml, and says {names:?}"));
+                return Err(format!("{own} has the address {address} in cluster.toml, but its Node reports {names:?}"));
             }
         } else {
             let is_other = |other: &&Value| other["metadata"]["name"] != node["metadata"]["name"];
