@@ -275,7 +275,7 @@ fn a_forged_plan_is_shown_completely_and_not_applied() {
     let apply = folder.fmp(&["apply", "--yes", "plan.json"]);
     assert_eq!(code(&apply), 1);
     for said in [all_output(&show), all_output(&apply)] {
-        assert!(said.contains("main-1/unit/kubelet.service: waits for itself"), "{said}");
+        assert!(said.contains("main-1/unit/kubelet.service: depends on itself"), "{said}");
         assert!(said.contains(r"main-2/files: `/etc/../\u{1b}[2J` leads astray"), "{said}");
         assert!(said.contains("make a new plan with `fmp plan --out`"), "{said}");
     }
@@ -451,7 +451,7 @@ fn status_is_printed_as_json() {
     let member = &status["etcd"]["members"][1];
     let expected = json!({
         "name": "main-2", "peer_url": "https://198.18.0.12:2380", "learner": false, "leader": false, "healthy": false,
-        "alarms": [],
+        "alarms": [], "version": null,
     });
     assert_eq!(*member, expected);
     assert_eq!(status["api"]["servers"][1], json!({"node": "main-2", "ready": false, "error": null}));

@@ -212,8 +212,9 @@ mod tests {
         let status = include_str!("../../../fixtures/etcdctl/status-alarm.json");
         let answered = answers(&[("members", 0, members), ("status", 0, status)]);
         let etcd = read(&answered);
-        let expected = etcd.known().unwrap().members.keys().map(|url| (url.clone(), "3.5.21".to_owned()));
-        assert_eq!(versions(&answered, &etcd), expected.collect());
+        // The recorded status has no answer of the member with the port 42380.
+        let expected = [42180, 42280, 42480].map(|port| (format!("http://127.0.0.1:{port}"), "3.5.21".to_owned()));
+        assert_eq!(versions(&answered, &etcd), expected.into());
         assert_eq!(versions(&answers(&[("members", 0, members)]), &etcd), BTreeMap::new());
     }
 
