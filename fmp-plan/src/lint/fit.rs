@@ -84,7 +84,7 @@ fn check_unit(plan: &Plan, step: &Step, findings: &mut Findings) {
         // First members wait for each other, so none of their steps may wait for a slot.
         (None, Some(_)) if starts_first_member(plan, node) => {}
         (None, Some(_)) => {
-            findings.add(Rule::Unit, &step.id, "disrupts its node, but belongs to no unit of disruption")
+            findings.add(Rule::Unit, &step.id, "disrupts its node, but belongs to no unit of disruption");
         }
         (Some(unit), Some(budget)) if *unit != (Disruption { node: node.clone(), budget }) => {
             let what =
