@@ -245,3 +245,30 @@ pub(super) fn wrong_type(value: &Value<'_>, wanted: &str) -> Problem {
     };
     Problem::new(Code::WrongType, format!("expected {wanted}, found {found}"), value.span(), found).help(help)
 }
+
+/// Declares each key of a table once: its description, its Rust type, and the method of [`Section`] that reads it.
+///
+/// The result is a struct with a field for each key. A field is `None` if the value is missing or has a mistake. `KEYS` has the
+/// descriptions for the [`Table`], and `decode` reads all keys.
+macro_rules! declare_keys {
+    (
+        $(#[$doc:meta])*
+        struct $name:ident {
+            $(#[read($method:ident $(, $reader:path)?)] $field:ident: $type:ty = $key:expr,)*
+        }
+    ) => {
+        $(#[$doc])*
+        pub(super) struct $name {
+            $(pub(super) $field: Option<Spanned<$type>>,)*
+        }
+
+        impl $name {
+            const KEYS: &[Key] = &[$($key),*];
+
+            pub(super) fn decode(section: &Section<'_>) -> Self {
+                Self { $($field: section.$method($key.name $(, $reader)?),)* }
+            }
+        }
+    };
+}
+pub(super) use declare_keys;

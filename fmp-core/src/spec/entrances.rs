@@ -110,7 +110,7 @@ fn apps_address(entrance: &RawApps) -> Option<EntranceAddress> {
 fn check_no_node_has_address(sink: &Sink, owner: &str, address: &Spanned<Ipv4Addr>, raw: &Raw) {
     for (name, node) in raw.nodes.iter().chain(&raw.retired) {
         let Some(node_address) =
-            node.address.as_ref().filter(|node_address| node_address.get_ref() == address.get_ref())
+            node.keys.address.as_ref().filter(|node_address| node_address.get_ref() == address.get_ref())
         else {
             continue;
         };
@@ -161,7 +161,7 @@ fn check_apps_ports(sink: &Sink, shared: &RawAppsAddress, ingress: Option<Ingres
 /// and those in the ranges `pods` and `services` of `[network]`.
 fn check_service_addresses(sink: &Sink, ranges: &[Spanned<AddressRange>], raw: &Raw, entrances: &[EntranceAddress]) {
     let nodes = raw.nodes.iter().chain(&raw.retired);
-    let nodes = nodes.filter_map(|(name, node)| Some((name.as_str(), node.address.as_ref()?)));
+    let nodes = nodes.filter_map(|(name, node)| Some((name.as_str(), node.keys.address.as_ref()?)));
     let used_addresses: Vec<_> = nodes.chain(entrances.iter().map(|entrance| (entrance.owner, &entrance.at))).collect();
     for (at, range) in ranges.iter().enumerate() {
         let note = |code, message: String, other: Range<usize>, label: &str| {

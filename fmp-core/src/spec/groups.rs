@@ -140,7 +140,7 @@ impl RawGroups {
     /// Reports nodes whose group does not exist, and fields of kubelets that don't fit the version of Kubernetes or each
     /// other.
     pub(super) fn check(&self, sink: &Sink, nodes: &BTreeMap<NodeName, RawNode>, version: Option<KubeVersion>) {
-        let names = nodes.values().filter_map(|node| node.group.as_ref());
+        let names = nodes.values().filter_map(|node| node.keys.group.as_ref());
         for name in names.filter(|name| !self.named.contains_key(name.get_ref())) {
             let label = suggest::label(closest(name.get_ref(), self.named.keys().map(String::as_str)));
             let message = format!("there is no group `{}`", name.get_ref());

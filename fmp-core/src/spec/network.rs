@@ -7,7 +7,7 @@ use strum::{VariantArray, VariantNames};
 use toml::Spanned;
 
 use super::{
-    decode::Section,
+    decode::{Section, declare_keys},
     forms::{DOMAIN, RANGE},
     key::{Change, Key, Presence, Table, Type, Word},
     nodes::RawNode,
@@ -89,8 +89,14 @@ const NETWORK: Table = Table {
             `services` and whether `mode` is `external` before the first `fmp apply`: a cluster keeps them. The two \
             ranges must not overlap each other or contain the address of a node.",
     example: "[network]\nmode = \"flannel\"\npods = \"10.244.0.0/16\"\nservices = \"10.96.0.0/16\"\n",
-    keys: &[
-        Key {
+    keys: RawNetwork::KEYS,
+};
+
+declare_keys! {
+    /// The values in `[network]`.
+    struct RawNetwork {
+        #[read(choice)]
+        mode: NetworkMode = Key {
             name: "mode",
             takes: Type::Choice(&[
                 Word { word: "routed", about: "flannel with plain routes; all nodes share one layer 2 network" },
@@ -119,7 +125,8 @@ const NETWORK: Table = Table {
             ]),
             about: "The pod network.",
         },
-        Key {
+        #[read(value, values::range)]
+        pods: Cidr = Key {
             name: "pods",
             takes: RANGE,
             presence: Presence::Default("\"10.244.0.0/16\""),
@@ -137,7 +144,8 @@ const NETWORK: Table = Table {
             ]),
             about: "The range for pod addresses. Each node gets a part of it, so it limits the number of nodes.",
         },
-        Key {
+        #[read(number)]
+        node_prefix: u8 = Key {
             name: "node-prefix",
             takes: Type::Number { least: 8, most: 28 },
             presence: Presence::Optional("24, or up to 26 where `pods` is short for the number of nodes"),
@@ -147,7 +155,8 @@ const NETWORK: Table = Table {
             about: "The prefix length of one node's part of `pods`: 24 gives a node 254 pod addresses, 25 gives it \
                     126.",
         },
-        Key {
+        #[read(value, values::range)]
+        services: Cidr = Key {
             name: "services",
             takes: RANGE,
             presence: Presence::Default("\"10.96.0.0/16\""),
@@ -159,7 +168,8 @@ const NETWORK: Table = Table {
             },
             about: "The range for addresses of Services, from `/12` to `/24`. Cluster DNS has its tenth address.",
         },
-        Key {
+        #[read(value, values::domain)]
+        domain: String = Key {
             name: "domain",
             takes: DOMAIN,
             presence: Presence::Default("\"cluster.local\""),
@@ -171,24 +181,6 @@ const NETWORK: Table = Table {
             },
             about: "The DNS domain of the cluster's own names, such as `web.shop.svc.cluster.local`.",
         },
-    ],
-};
-
-pub(super) struct RawNetwork {
-    mode: Option<Spanned<NetworkMode>>,
-    pods: Option<Spanned<Cidr>>,
-    node_prefix: Option<Spanned<u8>>,
-    services: Option<Spanned<Cidr>>,
-    domain: Option<Spanned<String>>,
-}
-
-pub(super) fn decode(section: &Section<'_>) -> RawNetwork {
-    RawNetwork {
-        mode: section.choice("mode"),
-        pods: section.value("pods", values::range),
-        node_prefix: section.number("node-prefix"),
-        services: section.value("services", values::range),
-        domain: section.value("domain", values::domain),
     }
 }
 
@@ -211,7 +203,7 @@ pub(super) fn resolve(sink: &Sink, raw: &RawNetwork, nodes: &BTreeMap<NodeName, 
     let ranges = ranges(raw);
     check_overlap(sink, &ranges);
     for (name, node) in nodes {
-        if let Some(address) = &node.address {
+        if let Some(address) = &node.keys.address {
             check_outside(sink, &ranges, name.as_str(), address);
         }
     }
@@ -223,7 +215,7 @@ pub(super) fn resolve(sink: &Sink, raw: &RawNetwork, nodes: &BTreeMap<NodeName, 
     let wanted = raw.node_prefix.as_ref();
     // The machine that stores images has no pods. A node whose role could not be read is counted, because it may have
     // pods.
-    let has_pods = |node: &&RawNode| node.role.as_ref().is_none_or(|role| role.get_ref().is_of_kubernetes());
+    let has_pods = |node: &&RawNode| node.keys.role.as_ref().is_none_or(|role| role.get_ref().is_of_kubernetes());
     let node_prefix = match mode {
         NetworkMode::External => wanted.map_or(USUAL_PREFIX, |prefix| *prefix.get_ref()),
         NetworkMode::Routed | NetworkMode::Flannel => {

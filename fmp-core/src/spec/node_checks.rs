@@ -60,7 +60,7 @@ fn check_retired(sink: &Sink, nodes: &BTreeMap<NodeName, RawNode>, retired: &BTr
 }
 
 fn check_addresses(sink: &Sink, nodes: &BTreeMap<&NodeName, &RawNode>) {
-    let addresses = nodes.iter().filter_map(|(name, node)| Some((*name, node.address.as_ref()?)));
+    let addresses = nodes.iter().filter_map(|(name, node)| Some((*name, node.keys.address.as_ref()?)));
     for ((one, first), (other, second)) in duplicate_pairs(addresses, |address| *address.get_ref()) {
         let message = format!("{one} and {other} have the same address {}", first.get_ref());
         let problem = Problem::new(Code::DuplicateAddress, message, second.span(), "used again here");
@@ -69,7 +69,8 @@ fn check_addresses(sink: &Sink, nodes: &BTreeMap<&NodeName, &RawNode>) {
 }
 
 fn check_ssh_servers(sink: &Sink, nodes: &BTreeMap<&NodeName, &RawNode>) {
-    let targets = nodes.iter().filter_map(|(name, node)| Some((*name, (node.host.as_ref()?, node.port.as_ref()?))));
+    let targets =
+        nodes.iter().filter_map(|(name, node)| Some((*name, (node.ssh.host.as_ref()?, node.ssh.port.as_ref()?))));
     let same = duplicate_pairs(targets, |(host, port)| (host.get_ref().clone(), *port.get_ref()));
     for ((one, (host, port)), (other, (again, _))) in same {
         let message = format!("{one} and {other} have the same SSH server {}:{}", host.get_ref(), port.get_ref());
@@ -101,7 +102,7 @@ fn duplicate_pairs<'n, T: Copy, K: Ord>(
 /// Reports a node with the network address or the broadcast address of the nodes' network. The check applies only if
 /// all nodes are in one /24 network.
 fn check_network_addresses(sink: &Sink, nodes: &BTreeMap<NodeName, RawNode>) {
-    let addresses: Vec<&Spanned<Ipv4Addr>> = nodes.values().filter_map(|node| node.address.as_ref()).collect();
+    let addresses: Vec<&Spanned<Ipv4Addr>> = nodes.values().filter_map(|node| node.keys.address.as_ref()).collect();
     let Some(link) = addresses.first().map(|first| Cidr::containing(*first.get_ref(), 24)) else { return };
     if !addresses.iter().all(|address| link.contains(*address.get_ref())) {
         return;
@@ -118,7 +119,7 @@ fn check_network_addresses(sink: &Sink, nodes: &BTreeMap<NodeName, RawNode>) {
 /// Reports nodes whose kind of machine the environment can't create.
 pub(super) fn check_machines(sink: &Sink, raw: &Raw, environment: Environment) {
     for (name, node) in raw.nodes.iter().chain(&raw.retired) {
-        let Some(kind) = &node.machine else { continue };
+        let Some(kind) = &node.keys.machine else { continue };
         match environment {
             Environment::Ssh | Environment::Sim => {
                 let environment = environment.as_str();
@@ -133,7 +134,7 @@ pub(super) fn check_machines(sink: &Sink, raw: &Raw, environment: Environment) {
 }
 
 fn check_vm(sink: &Sink, name: &NodeName, node: &RawNode, kind: &Spanned<MachineKind>) {
-    if let Some(role) = node.role.as_ref().filter(|role| *role.get_ref() != Role::Work) {
+    if let Some(role) = node.keys.role.as_ref().filter(|role| *role.get_ref() != Role::Work) {
         let message = format!("{name} has the role `{}`, and only work nodes can be virtual machines", role.get_ref());
         let problem = Problem::new(Code::BadMachine, message, kind.span(), "not with this role");
         sink.note(problem.with_place(role.span(), "its role").help("remove `machine`, or make it a work node"));

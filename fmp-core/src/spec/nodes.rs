@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use toml::{Spanned, de::DeValue};
 
 use super::{
-    decode::{Section, Value, wrong_type},
+    decode::{Section, Value, declare_keys, wrong_type},
     forms::{ADDRESS, DISK, DISKS, HOST, HOST_KEY, IDENTITY, JUMP, LABEL, NAME, PORT, USER},
     groups::{RawGroup, RawGroups},
     key::{Change, Key, Presence, Table, Type, Word},
@@ -154,8 +154,14 @@ const NODE: Table = Table {
             it is.",
     example: "[nodes.main-1]\nrole = \"main\"\naddress = \"192.0.2.11\"\n\n[nodes.work-1]\nrole = \"work\"\n\
               address = \"192.0.2.21\"\n",
-    keys: &[
-        Key {
+    keys: NodeKeys::KEYS,
+};
+
+declare_keys! {
+    /// The values in `[nodes.NAME]`.
+    struct NodeKeys {
+        #[read(choice)]
+        role: Role = Key {
             name: "role",
             takes: Type::Choice(&[
                 Word {
@@ -178,7 +184,8 @@ const NODE: Table = Table {
             },
             about: "What the node does.",
         },
-        Key {
+        #[read(value, values::address)]
+        address: Ipv4Addr = Key {
             name: "address",
             takes: ADDRESS,
             presence: Presence::Required,
@@ -196,7 +203,8 @@ const NODE: Table = Table {
             ]),
             about: "The address at which the other nodes reach it. A main node keeps its address for life.",
         },
-        Key {
+        #[read(value, values::text)]
+        group: String = Key {
             name: "group",
             takes: NAME,
             presence: Presence::Optional("no group"),
@@ -207,7 +215,8 @@ const NODE: Table = Table {
             ),
             about: "The group whose taints, labels and kubelet settings the node has: its table is `[groups.NAME]`.",
         },
-        Key {
+        #[read(value, values::switch)]
+        takes_workloads: bool = Key {
             name: "workloads",
             takes: Type::Switch,
             presence: Presence::Optional("`false`"),
@@ -218,7 +227,8 @@ const NODE: Table = Table {
                     `systemReserved`, because a slow etcd slows the whole cluster. `[entrance.apps]` still leads to work \
                     nodes.",
         },
-        Key {
+        #[read(choice)]
+        machine: MachineKind = Key {
             name: "machine",
             takes: Type::Choice(&[
                 Word { word: "container", about: "a systemd-nspawn machine that shares the kernel of this computer" },
@@ -233,8 +243,8 @@ const NODE: Table = Table {
             },
             about: "The kind of machine that FMP creates. Only with `environment.kind = \"local\"`.",
         },
-    ],
-};
+    }
+}
 
 const SSH: Table = Table {
     path: "nodes.NAME.ssh",
@@ -243,8 +253,14 @@ const SSH: Table = Table {
             key that is written here wins over `~/.ssh/config`, which FMP reads only with `settings = 2`. [Details](SSH.md)",
     example: "[nodes.work-1.ssh]\nhost = \"work-1.example.org\"\nport = 2222\nuser = \"admin\"\n\
               identity = \"file:~/.ssh/id_ed25519\"\n",
-    keys: &[
-        Key {
+    keys: SshKeys::KEYS,
+};
+
+declare_keys! {
+    /// The values in `[nodes.NAME.ssh]`.
+    struct SshKeys {
+        #[read(value, values::host)]
+        host: String = Key {
             name: "host",
             takes: HOST,
             presence: Presence::Optional("the node's `address`"),
@@ -253,7 +269,8 @@ const SSH: Table = Table {
             change: Change::Free("only FMP's own connection changes"),
             about: "The name or address that you would give to `ssh`. It can be a name that only `~/.ssh/config` knows.",
         },
-        Key {
+        #[read(number)]
+        port: u16 = Key {
             name: "port",
             takes: PORT,
             presence: Presence::Default("22"),
@@ -262,7 +279,8 @@ const SSH: Table = Table {
             change: Change::Free("only FMP's own connection changes"),
             about: "The TCP port of the SSH server. Without this key, `Port` in `~/.ssh/config` counts.",
         },
-        Key {
+        #[read(value, values::user)]
+        user: String = Key {
             name: "user",
             takes: USER,
             presence: Presence::Default("\"root\""),
@@ -272,7 +290,8 @@ const SSH: Table = Table {
             about: "The user to log in as. One other than `root` needs `sudo`; FMP asks for the password once. With \
                     `settings = 2`, `User` in `~/.ssh/config` counts if this key is missing.",
         },
-        Key {
+        #[read(value, values::host_key)]
+        host_key: String = Key {
             name: "host-key",
             takes: HOST_KEY,
             presence: Presence::Optional("the key in `known_hosts`"),
@@ -281,7 +300,8 @@ const SSH: Table = Table {
             change: Change::Free("only FMP's own connection changes"),
             about: "The host's public key. A host that shows another one is not touched.",
         },
-        Key {
+        #[read(value, values::secret_reference)]
+        identity: String = Key {
             name: "identity",
             takes: IDENTITY,
             presence: Presence::Optional("the keys that `ssh` would use"),
@@ -291,7 +311,8 @@ const SSH: Table = Table {
             about: "The private key to log in with: its file, or an environment variable with its text. The key itself never \
                     belongs here.",
         },
-        Key {
+        #[read(value, values::jump_hosts)]
+        jump: String = Key {
             name: "jump",
             takes: JUMP,
             presence: Presence::Optional("`ProxyJump` in `~/.ssh/config`"),
@@ -301,8 +322,8 @@ const SSH: Table = Table {
             about: "The host through which FMP connects, as `[USER@]HOST[:PORT]`. Several are separated by commas, the first \
                     one first.",
         },
-    ],
-};
+    }
+}
 
 const STORAGE: Table = Table {
     path: "nodes.NAME.storage",
@@ -377,23 +398,14 @@ const RETIRED: Table = Table {
 pub(super) struct RawNode {
     /// The place of the node's name in the file.
     pub(super) place: Range<usize>,
-    pub(super) role: Option<Spanned<Role>>,
-    pub(super) address: Option<Spanned<Ipv4Addr>>,
+    pub(super) keys: NodeKeys,
+    pub(super) ssh: SshKeys,
     labels: BTreeMap<String, String>,
-    pub(super) group: Option<Spanned<String>>,
-    takes_workloads: Option<Spanned<bool>>,
     /// The place of the node's table `labels`, if there is one.
     pub(super) labelled: Option<Range<usize>>,
-    pub(super) host: Option<Spanned<String>>,
-    pub(super) port: Option<Spanned<u16>>,
-    user: Option<Spanned<String>>,
-    host_key: Option<Spanned<String>>,
-    identity: Option<Spanned<String>>,
-    jump: Option<Spanned<String>>,
     /// Whether the file contains the port and the user.
     has_port: bool,
     has_user: bool,
-    pub(super) machine: Option<Spanned<MachineKind>>,
     /// The disk under the key `disk`, or the disks under the key `disks`.
     pub(super) disks: Vec<Spanned<String>>,
 }
@@ -401,26 +413,27 @@ pub(super) struct RawNode {
 impl RawNode {
     /// Whether the node has this role. The answer is no if the role could not be read.
     pub(super) fn has_role(&self, role: Role) -> bool {
-        self.role.as_ref().is_some_and(|own| *own.get_ref() == role)
+        self.keys.role.as_ref().is_some_and(|own| *own.get_ref() == role)
     }
 
     /// Builds the node with the settings of its group, and with defaults for values that are missing. Returns `None` if a
     /// required value could not be read.
     pub(super) fn resolved(self, groups: &RawGroups) -> Option<Node> {
-        let role = self.role?.into_inner();
-        let group = if role.is_of_kubernetes() { groups.of_node(self.group.as_ref()) } else { RawGroup::default() };
+        let role = self.keys.role?.into_inner();
+        let group =
+            if role.is_of_kubernetes() { groups.of_node(self.keys.group.as_ref()) } else { RawGroup::default() };
         let mut labels = group.labels;
         labels.extend(self.labels);
-        let address = self.address?.into_inner();
+        let address = self.keys.address?.into_inner();
         let ssh = SshTarget {
-            host: self.host.map_or_else(|| address.to_string(), Spanned::into_inner),
-            port: self.port?.into_inner(),
-            user: self.user?.into_inner(),
-            host_key: self.host_key.map(Spanned::into_inner),
-            identity: self.identity.map(Spanned::into_inner),
+            host: self.ssh.host.map_or_else(|| address.to_string(), Spanned::into_inner),
+            port: self.ssh.port?.into_inner(),
+            user: self.ssh.user?.into_inner(),
+            host_key: self.ssh.host_key.map(Spanned::into_inner),
+            identity: self.ssh.identity.map(Spanned::into_inner),
         };
         let ssh_options = SshOptions {
-            jump: self.jump.map(Spanned::into_inner),
+            jump: self.ssh.jump.map(Spanned::into_inner),
             is_port_open: !self.has_port,
             is_user_open: !self.has_user,
         };
@@ -431,10 +444,10 @@ impl RawNode {
             ssh_options,
             labels,
             taints: group.taints,
-            takes_workloads: self.takes_workloads.is_some_and(Spanned::into_inner),
+            takes_workloads: self.keys.takes_workloads.is_some_and(Spanned::into_inner),
             runtimes: group.runtimes,
             kubelet: group.kubelet.into_iter().map(|(name, value)| (name, value.into_inner())).collect(),
-            machine: self.machine.map_or(MachineKind::Container, Spanned::into_inner),
+            machine: self.keys.machine.map_or(MachineKind::Container, Spanned::into_inner),
             disks: self.disks.into_iter().map(Spanned::into_inner).collect(),
         })
     }
@@ -458,7 +471,7 @@ pub(super) fn decode(section: &Section<'_>) -> (BTreeMap<NodeName, RawNode>, boo
     let mut nodes = BTreeMap::new();
     for (key, table) in section.sections() {
         let node = node(&key, &table);
-        is_complete &= node.role.is_some();
+        is_complete &= node.keys.role.is_some();
         match section.sink.value_or_report(node_name(&key)) {
             Some(name) => _ = nodes.insert(name, node),
             None => is_complete = false,
@@ -485,21 +498,12 @@ fn node(name: &Spanned<&str>, section: &Section<'_>) -> RawNode {
     let has = |name: &str| ssh.entries().any(|(key, _)| *key.get_ref() == name);
     RawNode {
         place: name.span(),
-        role: section.choice("role"),
-        address: section.value("address", values::address),
+        keys: NodeKeys::decode(section),
+        ssh: SshKeys::decode(&ssh),
         labels: self::labels(&labels),
-        group: section.value("group", values::text),
-        takes_workloads: section.value("workloads", values::switch),
         labelled: labels.place_in_file(),
-        host: ssh.value("host", values::host),
-        port: ssh.number("port"),
-        user: ssh.value("user", values::user),
-        host_key: ssh.value("host-key", values::host_key),
-        identity: ssh.value("identity", values::secret_reference),
-        jump: ssh.value("jump", values::jump_hosts),
         has_port: has("port"),
         has_user: has("user"),
-        machine: section.choice("machine"),
         disks: disks(&section.section("storage")),
     }
 }

@@ -9,7 +9,7 @@ use strum::{VariantArray, VariantNames};
 use toml::Spanned;
 
 use super::{
-    decode::Section,
+    decode::{Section, declare_keys},
     forms::{DIRECTORIES, VOLUME_NAME},
     key::{Change, Key, Presence, Table, Type, Word},
     nodes::RawNode,
@@ -54,8 +54,14 @@ const STORAGE: Table = Table {
             disks, as a whole, and never wipes one.",
     example: "[storage]\nkind = \"disk\"\nfilesystem = \"xfs\"\n\n[nodes.work-1.storage]\n\
               disk = \"/dev/disk/by-id/wwn-0x5000c500a1b2c3d4\"\n",
-    keys: &[
-        Key {
+    keys: RawStorage::KEYS,
+};
+
+declare_keys! {
+    /// The values in `[storage]`.
+    struct RawStorage {
+        #[read(choice)]
+        kind: Kind = Key {
             name: "kind",
             takes: Type::Choice(&[
                 Word { word: "none", about: "all data is on the root file systems" },
@@ -78,7 +84,8 @@ const STORAGE: Table = Table {
             ]),
             about: "How disks are used. A volume can't be moved from `disk` to `lvm` or back.",
         },
-        Key {
+        #[read(choice)]
+        filesystem: Filesystem = Key {
             name: "filesystem",
             takes: Type::Choice(&[Word { word: "ext4", about: "" }, Word { word: "xfs", about: "" }]),
             presence: Presence::Default("\"ext4\""),
@@ -90,7 +97,8 @@ const STORAGE: Table = Table {
             },
             about: "The file system that FMP creates.",
         },
-        Key {
+        #[read(value, values::directories)]
+        mounts: Vec<String> = Key {
             name: "mounts",
             takes: DIRECTORIES,
             presence: Presence::Optional("the data directories of containerd and the kubelet"),
@@ -102,7 +110,8 @@ const STORAGE: Table = Table {
             about: "Directories whose data is on the disk. None may be inside another one or belong to the \
                     operating system.",
         },
-        Key {
+        #[read(value, values::volume_name)]
+        group: String = Key {
             name: "group",
             takes: VOLUME_NAME,
             presence: Presence::Default("\"fmp\""),
@@ -114,7 +123,8 @@ const STORAGE: Table = Table {
             },
             about: "The name of the LVM volume group.",
         },
-        Key {
+        #[read(value, values::volume_name)]
+        volume: String = Key {
             name: "volume",
             takes: VOLUME_NAME,
             presence: Presence::Default("\"data\""),
@@ -126,36 +136,16 @@ const STORAGE: Table = Table {
             },
             about: "The name of the logical volume.",
         },
-    ],
-};
-
-pub(super) struct RawStorage {
-    kind: Option<Spanned<Kind>>,
-    filesystem: Option<Spanned<Filesystem>>,
-    /// The directories to keep on the disks. If `None`, they are the data directories of containerd and the kubelet.
-    mounts: Option<Spanned<Vec<String>>>,
-    /// The name of the LVM volume group. The field `volume` holds the name of the logical volume.
-    group: Option<Spanned<String>>,
-    volume: Option<Spanned<String>>,
+    }
 }
 
 /// The words that `storage.kind` can have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, VariantArray, VariantNames)]
 #[strum(serialize_all = "lowercase")]
-enum Kind {
+pub(super) enum Kind {
     None,
     Disk,
     Lvm,
-}
-
-pub(super) fn decode(section: &Section<'_>) -> RawStorage {
-    RawStorage {
-        kind: section.choice("kind"),
-        filesystem: section.choice("filesystem"),
-        mounts: section.value("mounts", values::directories),
-        group: section.value("group", values::volume_name),
-        volume: section.value("volume", values::volume_name),
-    }
 }
 
 /// Checks the section, and returns how disks are used. Returns `Some(None)` if no disks are used, and `None` after a
@@ -238,7 +228,7 @@ fn add_volumes(
 /// Reports disks of a node that FMP would not use.
 fn check_disks_are_used(sink: &Sink, name: &NodeName, node: &RawNode, kind: Kind) {
     let Some(disk) = node.disks.first() else { return };
-    let is_other = node.role.is_some() && !node.has_role(Role::Work);
+    let is_other = node.keys.role.is_some() && !node.has_role(Role::Work);
     let (because, help) = match kind {
         Kind::None => ("[storage] uses no disks", "write `kind = \"disk\"` under [storage], or remove the disk"),
         Kind::Disk | Kind::Lvm if is_other => ("only disks of work nodes are", "remove it"),
