@@ -109,13 +109,5 @@ fn problem_of_finding(finding: &Finding) -> Option<Problem> {
         "root-free" => (Kind::DiskFull, "logs, images or other files fill it; the kubelet evicts pods when it is full"),
         _ => return None,
     };
-    Some(Problem {
-        subject: finding.subject.clone(),
-        kind,
-        severity: finding.severity,
-        what: finding.message.clone(),
-        evidence: Vec::new(),
-        cause: cause.to_owned(),
-        fix: Fix::Hand(finding.fix.clone()),
-    })
+    Some(Problem::of_finding(finding, kind, cause))
 }

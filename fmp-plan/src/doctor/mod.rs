@@ -188,6 +188,14 @@ pub struct Problem {
     pub fix: Fix,
 }
 
+impl Problem {
+    /// The problem that a finding of the checks is. Inside FMP, everything that is wrong with a cluster is a `Problem`.
+    pub fn of_finding(finding: &Finding, kind: Kind, cause: &str) -> Self {
+        let Finding { subject, severity, message: what, fix, .. } = finding.clone();
+        Self { subject, kind, severity, what, evidence: Vec::new(), cause: cause.to_owned(), fix: Fix::Hand(fix) }
+    }
+}
+
 /// How to fix a problem.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

@@ -11,15 +11,11 @@ use super::{Cluster, Fix, Kind, Problem};
 
 pub(super) fn problems(cluster: &Cluster<'_>) -> impl Iterator<Item = Problem> {
     let of_settings = |finding: &&Finding| check::OF_SETTINGS.contains(&finding.check.as_str());
-    let found = cluster.findings.iter().filter(of_settings).map(|finding| Problem {
-        subject: finding.subject.clone(),
-        kind: Kind::Settings,
-        severity: finding.severity,
-        what: finding.message.clone(),
-        evidence: Vec::new(),
-        cause: "cluster.toml says so".to_owned(),
-        fix: Fix::Hand(finding.fix.clone()),
-    });
+    let found = cluster
+        .findings
+        .iter()
+        .filter(of_settings)
+        .map(|finding| Problem::of_finding(finding, Kind::Settings, "cluster.toml says so"));
     found.chain(faults_of_earlier_settings(cluster.spec).into_iter().map(|what| Problem {
         subject: check::CLUSTER.to_owned(),
         kind: Kind::Settings,
