@@ -3,7 +3,7 @@
 use fmp_core::{NodeName, profile::Directories};
 use fmp_exec::{Applied, Context, Failure};
 
-use super::{FOLDERS, FOREIGN, HostProvider, NETWORK, named_command, observe};
+use super::{FOLDERS, FOREIGN, HostProvider, NETWORK, observe};
 use crate::transport::{Input, quote};
 
 const SCRIPT: &str = include_str!("destroy.sh");
@@ -19,8 +19,8 @@ impl HostProvider {
     /// The error says whether the host may have been changed. If a folder of the kubelet or of containerd has a mount that can't
     /// be removed, the units are already stopped, but all files and the ledger remain. So the removal can be tried again.
     pub async fn destroy(&self, cx: &Context, node: &NodeName, cluster_id: &str) -> Result<Applied, Failure> {
-        let step = named_command(node, "destroy");
-        let work = self.work(cx, &step);
+        let name = format!("{node}/destroy");
+        let work = self.work(cx, Some(node), &name);
         let Directories { containerd, etcd, kubelet } = &self.directories;
         let installers = quote(&observe::installers());
         let script = format!("installers={installers}\n{FOREIGN}\n{FOLDERS}\n{NETWORK}\n{SCRIPT}");

@@ -42,7 +42,7 @@ use fmp_core::{
 };
 pub use fmp_exec::run::earlier::Fenced;
 use fmp_exec::{Applied, Context, Failure, Provider, Questions, Task, Watched, provider::LeaseStore};
-use fmp_plan::{Action, Step, step::Subject};
+use fmp_plan::{Step, step::Subject};
 pub use settings::HostSettings;
 
 pub use crate::cluster::upgrade::UpgradeRisks;
@@ -172,8 +172,8 @@ impl HostProvider {
         self.deliveries.delivered()
     }
 
-    /// Collects the data that is needed to carry out `step`.
-    fn work<'a>(&'a self, cx: &'a Context, step: &'a Step) -> apply::Work<'a> {
+    /// Collects the data for a command. `name` is the id of its step, or `NODE/WHAT` for a command without a plan.
+    fn work<'a>(&'a self, cx: &'a Context, node: Option<&'a NodeName>, name: &'a str) -> apply::Work<'a> {
         let Self {
             hosts,
             store,
@@ -202,7 +202,8 @@ impl HostProvider {
             proxy,
             images,
             cx,
-            step,
+            node,
+            name,
             now,
         }
     }
@@ -231,7 +232,7 @@ impl Provider for HostProvider {
     }
 
     fn apply<'a>(&'a self, cx: &'a Context, step: &'a Step) -> Task<'a, Result<Applied, Failure>> {
-        Box::pin(apply::apply(self.work(cx, step)))
+        Box::pin(apply::apply(self.work(cx, step.subject.node(), step.id.as_str()), &step.action))
     }
 
     fn watch<'a>(&'a self, _: &'a Context, check: &'a Check) -> Task<'a, Result<Watched, Failure>> {
@@ -259,21 +260,9 @@ impl Provider for HostProvider {
     }
 }
 
-/// Names a command that changes a host without a plan. [`apply::Work`] takes the host and the name of its command from a step, so the
-/// result is a step. Its action is a placeholder: never pass it to [`apply::apply`].
-fn named_command(node: &NodeName, what: &str) -> Step {
-    Step::alone(format!("{node}/{what}"), Subject::Host(node.clone()), Action::StartMachine)
-}
-
 /// Returns an error and its causes in one line, for facts and messages.
-pub(crate) fn error_with_causes(error: &(dyn Error + 'static)) -> String {
-    let mut text = error.to_string();
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        text = format!("{text}: {error}");
-        cause = error.source();
-    }
-    text
+pub fn error_with_causes(error: &dyn Error) -> String {
+    std::iter::successors(Some(error), |&error| error.source()).map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
 
 /// Returns a text with an error of the transport and what a person can do about the error.

@@ -2,7 +2,6 @@
 
 use fmp_core::{Digest, NodeName};
 use fmp_exec::{Applied, Effect, Failure, FailureKind, Retry, failure::Holdup, provider::Mismatch};
-use fmp_plan::{Action, Step};
 
 use crate::transport::Output;
 
@@ -19,13 +18,13 @@ const TEMPORARY_ETCD_ERRORS: [&str; 5] = [
     "re-configuration failed",
 ];
 
-/// Reads the result of `step` on `node` from the last line of the script's output.
-pub(super) fn read(node: &NodeName, step: &Step, output: &Output) -> Result<Applied, Failure> {
+/// Reads the result of the command `name` on `node` from the last line of the script's output.
+pub(super) fn read(node: &NodeName, name: &str, output: &Output) -> Result<Applied, Failure> {
     let text = output.text();
     let begun = text.lines().any(|line| line == "begun");
     let words: Vec<&str> = match text.lines().next_back().and_then(|line| line.strip_prefix("fmp\t")) {
         Some(answer) if output.success() => answer.split('\t').collect(),
-        Some(_) | None => return Err(failure_without_answer(node, step, output, begun)),
+        Some(_) | None => return Err(failure_without_answer(node, name, output, begun)),
     };
     let host = || node.to_string();
     let untouched = |retry, kind| Err(Failure { effect: Effect::None, retry, kind, source: None });
@@ -89,7 +88,7 @@ pub(super) fn read(node: &NodeName, step: &Step, output: &Output) -> Result<Appl
             let needed = needed.parse().unwrap_or_default();
             untouched(Retry::Never, FailureKind::NoRoom { host: host(), path: (*path).to_owned(), needed })
         }
-        _ => Err(failure_without_answer(node, step, output, begun)),
+        _ => Err(failure_without_answer(node, name, output, begun)),
     }
 }
 
@@ -104,25 +103,24 @@ fn error_output(output: &Output) -> String {
     text.char_indices().find(|(at, _)| *at >= from).map_or_else(String::new, |(at, _)| text[at..].to_owned())
 }
 
-fn failure_without_answer(node: &NodeName, step: &Step, output: &Output, begun: bool) -> Failure {
+fn failure_without_answer(node: &NodeName, name: &str, output: &Output, begun: bool) -> Failure {
     let stderr = error_output(output);
     if let Some(words) = TEMPORARY_ETCD_ERRORS.iter().find(|words| stderr.contains(*words)) {
         let kind = FailureKind::Other(format!("etcd refuses the change for now: {words}"));
         return Failure { effect: Effect::None, retry: Retry::Later, kind, source: None };
     }
-    if let Action::DrainNode { node, .. } = &step.action
+    if let Some(node) = output.text().lines().find_map(|line| line.strip_prefix("draining\t"))
         && let Some((by, pods)) = pods_that_stay(&output.complaint())
     {
         let retry = match by {
             Holdup::LocalData | Holdup::Unmanaged => Retry::Never,
             Holdup::Budget | Holdup::Slow => Retry::Later,
         };
-        let kind = FailureKind::Undrained { node: node.to_string(), by, pods };
+        let kind = FailureKind::Undrained { node: node.to_owned(), by, pods };
         // Other pods may have been evicted.
         return Failure { effect: Effect::MayHaveHappened, retry, kind, source: None };
     }
-    let kind =
-        FailureKind::Program { host: node.to_string(), program: step.id.to_string(), status: output.status, stderr };
+    let kind = FailureKind::Program { host: node.to_string(), program: name.to_owned(), status: output.status, stderr };
     let effect = if begun { Effect::MayHaveHappened } else { Effect::None };
     Failure { effect, retry: Retry::Never, kind, source: None }
 }

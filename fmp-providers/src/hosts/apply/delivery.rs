@@ -297,7 +297,7 @@ async fn run(
     let answer = async {
         let host = work.host()?;
         let output = work.call(host, &script, &[args, &[way]].concat(), input).await?;
-        Ok((answer::read(host.0, work.step, &output), FileReport::read(&output.text())))
+        Ok((answer::read(host.0, work.name, &output), FileReport::read(&output.text())))
     };
     answer.await.unwrap_or_else(|failure| (Err(failure), FileReport::default()))
 }

@@ -34,10 +34,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 use fmp_bundle::Store;
 use fmp_core::{Digest, NodeName, Secret, profile::Directories};
 use fmp_exec::{Applied, Context, Effect, Failure, FailureKind, Retry};
-use fmp_plan::{
-    Step,
-    action::{Action, Before, Evict, MemberBefore, UnitBefore},
-};
+use fmp_plan::action::{Action, Before, Evict, MemberBefore, UnitBefore};
 
 use self::{delivery::Deliveries, load::ApiLoad, volumes::VolumeIdentity};
 use super::{HostCredentials, Managed, Packing, SUM};
@@ -64,14 +61,17 @@ pub(super) struct Work<'a> {
     /// The names of the ledger's entries for all images of the bundle.
     pub(super) images: &'a [String],
     pub(super) cx: &'a Context,
-    pub(super) step: &'a Step,
+    /// The host that is changed. `None` for a change of the cluster, which any main can make.
+    pub(super) node: Option<&'a NodeName>,
+    /// The name of the command, in messages and on the host.
+    pub(super) name: &'a str,
     /// The start time of the step, in seconds since 1970. New certificates are valid from an hour before this time.
     pub(super) now: i64,
 }
 
-/// Carries out the action of the step.
-pub(super) async fn apply(work: Work<'_>) -> Result<Applied, Failure> {
-    match &work.step.action {
+/// Carries out the action of a step.
+pub(super) async fn apply(work: Work<'_>, action: &Action) -> Result<Applied, Failure> {
+    match action {
         Action::CreateMachine { .. } | Action::StartMachine => Err(permanent_failure("a host can't create machines")),
         Action::EstablishTrust { items } => trust::establish(work, items).await,
         Action::Upload { name, digest, path, bytes, before } => {
@@ -144,7 +144,7 @@ pub(super) async fn apply(work: Work<'_>) -> Result<Applied, Failure> {
 impl<'a> Work<'a> {
     /// Returns the host that the step changes.
     pub(super) fn host(self) -> Result<(&'a NodeName, &'a Managed), Failure> {
-        let node = self.step.subject.node().ok_or_else(|| permanent_failure("the step names no host"))?;
+        let node = self.node.ok_or_else(|| permanent_failure("the step names no host"))?;
         self.named(node)
     }
 
@@ -158,7 +158,7 @@ impl<'a> Work<'a> {
     /// Returns all mains, with the step's own host last. An etcd member should be changed through another member if possible.
     fn mains(self) -> Vec<(&'a NodeName, &'a Managed)> {
         let mut mains: Vec<_> = self.hosts.iter().filter(|(_, host)| host.main).collect();
-        mains.sort_by_key(|(node, _)| self.step.subject.node() == Some(node));
+        mains.sort_by_key(|(node, _)| self.node == Some(node));
         mains
     }
 
@@ -181,7 +181,7 @@ impl<'a> Work<'a> {
         args: &[&str],
         input: Input,
     ) -> Result<Applied, Failure> {
-        answer::read(host.0, self.step, &self.call(host, script, args, input).await?)
+        answer::read(host.0, self.name, &self.call(host, script, args, input).await?)
     }
 
     /// Runs `script` with the shared functions on a host, and returns its output.
@@ -192,7 +192,7 @@ impl<'a> Work<'a> {
         args: &[&str],
         input: Input,
     ) -> Result<Output, Failure> {
-        let (script, command) = (self::script(script), command(self.cx.epoch, self.step.id.as_str()));
+        let (script, command) = (self::script(script), command(self.cx.epoch, self.name));
         let epoch = self.cx.epoch.to_string();
         let mut words = vec!["-c", &script, "fmp", &epoch, &command];
         words.extend(args);

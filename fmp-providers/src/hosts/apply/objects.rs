@@ -129,8 +129,8 @@ pub(super) async fn run_on_any_main(
 ) -> Result<Applied, Failure> {
     let mut mains = work.mains();
     // The step's own host stays last in the list, because it may be off.
-    let others = mains.partition_point(|(node, _)| work.step.subject.node() != Some(*node));
-    let spread = usize::from(Digest::of(work.step.id.as_str()).as_bytes()[0]);
+    let others = mains.partition_point(|(node, _)| work.node != Some(*node));
+    let spread = usize::from(Digest::of(work.name).as_bytes()[0]);
     mains[..others].rotate_left(spread % others.max(1));
     let _counted = work.api_load.begin(&mut mains[..others]);
     let mut failure = permanent_failure("there is no main to ask");

@@ -24,7 +24,7 @@ use super::{
     upload::{self, Program},
 };
 use crate::{
-    hosts::{HostProvider, ledger, named_command},
+    hosts::{HostProvider, ledger},
     pki::{self, PkiError},
     transport::Input,
 };
@@ -109,8 +109,8 @@ impl HostProvider {
         node: &NodeName,
         origin: &EtcdOrigin,
     ) -> Result<Applied, Failure> {
-        let step = named_command(node, "prepare-restore");
-        let work = self.work(cx, &step);
+        let name = format!("{node}/prepare-restore");
+        let work = self.work(cx, Some(node), &name);
         let words = ["prepare", &self.directories.etcd, &origin.token, &origin.snapshot.hex()];
         work.run(work.host()?, SCRIPT, &words, Input::Empty).await
     }
@@ -120,8 +120,8 @@ impl HostProvider {
     /// # Errors
     /// The error says whether the host may have been changed. The restore can be repeated in any case.
     pub async fn restore(&self, cx: &Context, node: &NodeName, restore: &Restore<'_>) -> Result<Applied, Failure> {
-        let step = named_command(node, "restore");
-        let work = self.work(cx, &step);
+        let name = format!("{node}/restore");
+        let work = self.work(cx, Some(node), &name);
         let trust = trust::place(work, 0, &placements(restore)?).await?;
         if matches!(trust, Applied::Stale(_)) {
             return Ok(trust);
@@ -142,8 +142,8 @@ impl HostProvider {
     /// # Errors
     /// The error says whether the host may have been changed.
     pub async fn note_etcd(&self, cx: &Context, node: &NodeName, number: u32) -> Result<Applied, Failure> {
-        let step = named_command(node, "etcd-note");
-        let work = self.work(cx, &step);
+        let name = format!("{node}/etcd-note");
+        let work = self.work(cx, Some(node), &name);
         let (path, text) = (etcd_note(number), etcd_note_text(number));
         let entry = ledger::file_name(&key::file(&path));
         let words = [&*entry, &path, text.trim_end()];
@@ -156,8 +156,8 @@ impl HostProvider {
     /// # Errors
     /// The error says whether the host may have been changed.
     pub async fn restart_api_clients_with_next_plan(&self, cx: &Context, node: &NodeName) -> Result<Applied, Failure> {
-        let step = named_command(node, "forget");
-        let work = self.work(cx, &step);
+        let name = format!("{node}/forget");
+        let work = self.work(cx, Some(node), &name);
         let words: Vec<&str> = [STAMPS].into_iter().chain(API_CLIENTS).collect();
         work.run(work.host()?, FORGET, &words, Input::Empty).await
     }

@@ -34,6 +34,7 @@ case $how in
     drain)
         # A drain takes long, so the lock is released for other steps on this main.
         unlock
+        printf 'draining\t%s\n' "$node"
         set --
         [ "$evict" != all ] || set -- --delete-emptydir-data --force
         api drain "$node" --ignore-daemonsets --timeout=120s "$@" >/dev/null || exit 1
