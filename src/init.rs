@@ -1,40 +1,60 @@
-//! `fmp init`: writes a first `cluster.toml`, and a JSON schema with which editors check it.
+//! Writes a first `cluster.toml`, and a JSON schema with which editors check it.
 
 use std::{
     fs::{self, OpenOptions},
     io::{ErrorKind, Write as _},
-    path::Path,
+    path::{Path, PathBuf},
 };
 
-use fmp::Files;
-use fmp_core::{KubeVersion, bundle::Lock};
+use fmp_core::{KubeVersion, bundle::Lock, spec::Environment};
 use miette::{IntoDiagnostic, WrapErr};
 
-use super::{
-    Exit,
-    cli::{InitArgs, Kind},
-    output,
-};
+use crate::{Files, Result, replace::replace_file};
 
-const LOCAL: &str = include_str!("../../fixtures/local-7/cluster.toml");
-const SIM: &str = include_str!("../../fixtures/sim-7/cluster.toml");
-const SSH: &str = include_str!("../../fixtures/ssh-7/cluster.toml");
+const LOCAL: &str = include_str!("../fixtures/local-7/cluster.toml");
+const SIM: &str = include_str!("../fixtures/sim-7/cluster.toml");
+const SSH: &str = include_str!("../fixtures/ssh-7/cluster.toml");
 
 /// The version of Kubernetes in these texts. It is the newest that the platform allows.
 const FOR_PLATFORM: KubeVersion = KubeVersion { minor: 29, patch: 15 };
 
 /// The schema is part of the program, so editors need no network.
-const SCHEMA: &str = include_str!("../../docs/cluster.schema.json");
+const SCHEMA: &str = include_str!("../docs/cluster.schema.json");
 const SCHEMA_NAME: &str = "cluster.schema.json";
 
 /// A line that the schema of every version of FMP contains. It distinguishes an older schema from other files.
 const SCHEMA_TITLE: &str = "\"title\": \"cluster.toml of FMP\"";
 
-/// `fmp init`. Refuses to overwrite an existing file.
-pub(crate) fn run(files: &Files, args: &InitArgs) -> miette::Result<Exit> {
+/// What the cluster is for. This decides the requirements for its hosts and the version of Kubernetes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Purpose {
+    /// Any applications.
+    General,
+    /// The Foresight Mobile Platform.
+    Platform,
+}
+
+/// What [`init`] did with the schema.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Schema {
+    /// It was written to this file.
+    Written(PathBuf),
+    /// It was there already.
+    Current,
+    /// This file has its name and is no schema of FMP. It was not changed.
+    Foreign(PathBuf),
+}
+
+/// Writes a first `cluster.toml` with seven nodes, and the schema beside it.
+///
+/// # Errors
+/// `cluster.toml` exists already, or a file can't be written.
+pub fn init(files: &Files, environment: Environment, purpose: Purpose) -> Result<Schema> {
     // The commands that need the lock report a damaged one.
     let lock = fmp_bundle::lock::read(&files.lock_path()).ok().flatten();
-    let text = text(args, lock.as_ref().and_then(Lock::kubernetes));
+    let text = text(environment, purpose, lock.as_ref().and_then(Lock::kubernetes));
     let path = &files.file;
     let mut file = OpenOptions::new()
         .write(true)
@@ -44,23 +64,18 @@ pub(crate) fn run(files: &Files, args: &InitArgs) -> miette::Result<Exit> {
         .wrap_err_with(|| format!("{} can't be written", path.display()))?;
     // Editors look for this comment in the first lines.
     write!(file, "#:schema ./{SCHEMA_NAME}\n{text}").into_diagnostic()?;
-    output::print(&format!(
-        "wrote {}: adapt it to your cluster, then run `fmp check` and `fmp plan`\n",
-        path.display()
-    ));
-    write_schema(&path.with_file_name(SCHEMA_NAME))?;
-    Ok(Exit::Success)
+    Ok(write_schema(&path.with_file_name(SCHEMA_NAME))?)
 }
 
 /// The text of the first `cluster.toml`. `locked` is the version of Kubernetes in an existing `bundle.lock`.
-fn text(args: &InitArgs, locked: Option<KubeVersion>) -> String {
-    let text = match args.environment {
-        Kind::Local => LOCAL,
-        Kind::Ssh => SSH,
-        Kind::Sim => SIM,
+fn text(environment: Environment, purpose: Purpose, locked: Option<KubeVersion>) -> String {
+    let text = match environment {
+        Environment::Local => LOCAL,
+        Environment::Ssh => SSH,
+        Environment::Sim => SIM,
     };
     let with_version = |version: KubeVersion| text.replace(&FOR_PLATFORM.to_string(), &version.to_string());
-    if args.platform {
+    if purpose == Purpose::Platform {
         with_version(locked.filter(|locked| locked.minor <= FOR_PLATFORM.minor).unwrap_or(FOR_PLATFORM))
     } else {
         with_version(locked.unwrap_or(KubeVersion::NEWEST)).replace("\"fmp-23.12\"", "\"general\"")
@@ -68,19 +83,18 @@ fn text(args: &InitArgs, locked: Option<KubeVersion>) -> String {
 }
 
 /// Writes the schema. Replaces the schema of another version, and no other file.
-fn write_schema(path: &Path) -> miette::Result<()> {
-    let shown = path.display();
+fn write_schema(path: &Path) -> miette::Result<Schema> {
     match fs::read(path) {
-        Ok(current) if current == SCHEMA.as_bytes() => return Ok(()),
+        Ok(current) if current == SCHEMA.as_bytes() => return Ok(Schema::Current),
         Ok(current) if !String::from_utf8_lossy(&current).contains(SCHEMA_TITLE) => {
-            output::print(&format!("did not change {shown}, since it is not a schema of FMP\n"));
-            return Ok(());
+            return Ok(Schema::Foreign(path.to_owned()));
         }
         Ok(_) => {}
         Err(error) if error.kind() == ErrorKind::NotFound => {}
-        Err(error) => return Err(error).into_diagnostic().wrap_err_with(|| format!("{shown} can't be read")),
+        Err(error) => {
+            return Err(error).into_diagnostic().wrap_err_with(|| format!("{} can't be read", path.display()));
+        }
     }
-    output::replace_file(path, None, |out| out.write_all(SCHEMA.as_bytes()))?;
-    output::print(&format!("wrote {shown}: editors use it to complete and check the keys of cluster.toml\n"));
-    Ok(())
+    replace_file(path, None, |out| out.write_all(SCHEMA.as_bytes()))?;
+    Ok(Schema::Written(path.to_owned()))
 }

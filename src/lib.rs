@@ -20,16 +20,19 @@
 pub mod access;
 pub mod apply;
 pub mod backup;
+pub mod build_bundle;
 pub mod check;
 mod cluster;
 mod destroy;
 pub mod doctor;
 mod error;
 pub mod history;
+pub mod init;
 pub mod observe;
 pub mod plans;
 mod redact;
 pub mod rehearse;
+mod replace;
 pub mod restore;
 pub mod status;
 pub mod upgrade;
@@ -37,12 +40,14 @@ pub mod upgrade;
 pub use self::{
     apply::apply,
     backup::backup,
+    build_bundle::build_bundle,
     check::check,
     cluster::{Cluster, Connections, Files, Message},
     destroy::destroy,
     doctor::doctor,
     error::{Error, Result},
     history::history,
+    init::init,
     rehearse::rehearse,
     restore::restore,
     status::status,

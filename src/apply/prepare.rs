@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use fmp_core::{Finding, observed::Observation};
+use fmp_core::{Finding, manifest::Unread, observed::Observation};
 use fmp_exec::run::earlier::still_running;
 use fmp_plan::{Plan, Standing, lint};
 
@@ -61,6 +61,7 @@ pub struct Prepared<'a> {
     connections: &'a Connections,
     observed: Observation,
     plan: Plan,
+    unread: Unread,
     /// Whether the run must end after this plan, because the plan was saved or the next one may begin a blocked upgrade.
     only_this_plan: bool,
 }
@@ -99,7 +100,8 @@ pub async fn prepare(cluster: &Cluster, saved: Option<Plan>) -> Result<Result<Pr
         cluster.note(&obstacles.to_string());
         only_this_plan = true;
     }
-    Ok(Ok(Prepared { cluster, connections: cluster.connections()?, observed, plan, only_this_plan }))
+    let (connections, unread) = (cluster.connections()?, cluster.unread_files()?);
+    Ok(Ok(Prepared { cluster, connections, observed, plan, unread, only_this_plan }))
 }
 
 impl Prepared<'_> {
@@ -119,7 +121,7 @@ impl Prepared<'_> {
     /// # Errors
     /// Fails like [`apply`](super::apply()).
     pub async fn carry_out(self, options: Options<'_>) -> Result<Report, ApplyError> {
-        let Self { cluster, connections, observed, plan, only_this_plan } = self;
+        let Self { cluster, connections, observed, plan, unread, only_this_plan } = self;
         if plan.standing() == Standing::InSync {
             record::in_sync(cluster, observed.observed).await;
             return Ok(Report { end: RunEnd::Planned(Standing::InSync), plan, last: None });
@@ -130,8 +132,7 @@ impl Prepared<'_> {
         let options = Options {
             first: Some((observed.observed, plan)),
             approval: if only_this_plan { Approval::FirstPlan } else { options.approval },
-            // `prepare` has made a plan, so the manifests were read.
-            unread: cluster.unread_files().unwrap_or_default(),
+            unread,
             newer_files: Box::new(|observed| checkout::lacks_applied_commit(cluster.folder(), observed)),
             // A simulated cluster does not change while the program waits.
             waits_for_api: options.waits_for_api && connections.world.is_none(),

@@ -15,7 +15,7 @@ pub(crate) async fn run(cluster: &Cluster, args: &DoctorArgs) -> miette::Result<
     // The diagnosis was printed first, so that it is not lost if the archive can't be written.
     if let Some(path) = &args.bundle {
         let archive = SupportArchive::collect(cluster, &diagnosis).await?;
-        output::replace_file(path, Some(output::PRIVATE_MODE), |out| archive.write(out))?;
+        archive.save(path)?;
         let (path, files) = (path.display(), archive.names().count());
         output::print_note(&format!(
             "wrote {path} with {files} files; check that it contains no secrets before you send it"

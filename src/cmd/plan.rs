@@ -33,7 +33,7 @@ pub(crate) async fn run(cluster: &Cluster, args: &PlanArgs) -> miette::Result<Ex
     let mut plan = cluster.plan(&observed)?;
     plan.format = args.format_version.unwrap_or(plan.format);
     if let Some(path) = &args.out {
-        output::replace_file(path, Some(output::PRIVATE_MODE), |out| codec::write(&plan, out))?;
+        fmp::plans::save(&plan, path)?;
     }
     if let Some(path) = &args.check {
         let difference = plans::compare_with_file(cluster, &observed, &plan, path)?;

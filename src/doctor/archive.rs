@@ -4,6 +4,7 @@ use std::{
     collections::BTreeMap,
     fmt::Write as _,
     io::{self, Write},
+    path::Path,
 };
 
 use flate2::{Compression, write::GzEncoder};
@@ -11,10 +12,12 @@ use fmp_plan::render;
 use miette::IntoDiagnostic as _;
 
 use super::{Diagnosis, journals};
-use crate::{Cluster, Result, plans, redact::redact, status::Status};
-
-/// The mode of the files in the archive. Only their owner may read them, because they name hosts, addresses and versions.
-const PRIVATE_MODE: u32 = 0o600;
+use crate::{
+    Cluster, Result, plans,
+    redact::redact,
+    replace::{PRIVATE_MODE, replace_file},
+    status::Status,
+};
 
 fn text_about_cluster(cluster: &Cluster) -> String {
     let mut text = format!(
@@ -80,6 +83,14 @@ impl SupportArchive {
     /// Adds a file of independent parts. A private key that is cut off in one part does not affect the others.
     fn add_parts<'a>(&mut self, name: &str, parts: impl Iterator<Item = &'a str>) {
         self.files.insert(name.to_owned(), parts.map(redact).collect());
+    }
+
+    /// Saves the archive as a file that only its owner may read.
+    ///
+    /// # Errors
+    /// The file can't be written.
+    pub fn save(&self, path: &Path) -> Result<()> {
+        Ok(replace_file(path, Some(PRIVATE_MODE), |out| self.write(out))?)
     }
 
     /// Writes the files as a gzipped tar archive.

@@ -8,9 +8,14 @@ use std::path::Path;
 pub use committed::compare_with_file;
 use fmp_core::observed::Observation;
 use fmp_plan::{Plan, codec, render::TextContext};
+use fmp_providers::hosts::error_with_causes;
 use miette::{IntoDiagnostic as _, WrapErr as _};
 
-use crate::{Cluster, Result, cluster::text};
+use crate::{
+    Cluster, Result,
+    cluster::text,
+    replace::{PRIVATE_MODE, replace_file},
+};
 
 /// Reads a saved plan.
 ///
@@ -19,6 +24,14 @@ use crate::{Cluster, Result, cluster::text};
 pub fn read(path: &Path) -> Result<Plan> {
     let plan = codec::read(&text::read(path)?).map_err(|error| miette::Report::msg(error_with_causes(&error)));
     Ok(plan.wrap_err_with(|| format!("{} can't be used", path.display()))?)
+}
+
+/// Saves a plan, as `fmp plan --out` does. Only its owner may read the file.
+///
+/// # Errors
+/// The file can't be written. An existing file then stays as it is.
+pub fn save(plan: &Plan, path: &Path) -> Result<()> {
+    Ok(replace_file(path, Some(PRIVATE_MODE), |out| codec::write(plan, out))?)
 }
 
 /// Reads an observation that `fmp observe` has printed.
@@ -47,9 +60,4 @@ pub fn context(cluster: &Cluster, observed: &Observation, plan: &Plan) -> TextCo
         times: estimate::times(cluster, observed, plan),
         unused_consents: cluster.spec.consents.difference(&plan.consents).cloned().collect(),
     }
-}
-
-/// An error and its causes on one line.
-fn error_with_causes(error: &dyn std::error::Error) -> String {
-    std::iter::successors(Some(error), |error| error.source()).map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }

@@ -1,0 +1,117 @@
+//! Downloads or builds the programs and images that a cluster needs, and writes `bundle.lock`.
+
+use std::path::{Path, PathBuf};
+
+use fmp_bundle::{
+    Manifest, Progress, Selection, Tools, Transfer,
+    lock::{self, SourceKind},
+};
+use fmp_core::{bundle::Lock, host_program, role, spec::Spec};
+
+use crate::{Files, Result};
+
+/// The flags of `fmp bundle build`. Start with `Options::default()`.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// The description of the bundle. The default is `bundle.toml` in the folder of `cluster.toml`, or else the built-in one.
+    pub manifest: Option<PathBuf>,
+    /// Kinds of sources, the most preferred one first.
+    pub prefer: Vec<SourceKind>,
+    /// Releases to leave out, with the images that are made from them.
+    pub without: Vec<String>,
+    /// Whether the versions of the description replace those of an existing lock.
+    pub update: bool,
+    /// Whether to include what the cluster does not use.
+    pub all: bool,
+}
+
+/// What [`build_bundle`] reports while it works.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum Event {
+    /// The bundle differs from its description in this way.
+    Note(String),
+    /// A part of the work has begun or ended.
+    Progress(Progress),
+    /// A download has advanced.
+    Transfer(Transfer),
+}
+
+/// Fills the store with what the cluster of `spec` needs, or without a `spec` with everything. Writes the lock and returns it.
+///
+/// Blocks, for minutes if programs are compiled. Downloads use the proxy in the environment of this process; see
+/// [`Spec::proxy_environment`].
+///
+/// # Errors
+/// A file can't be downloaded, built or stored. An existing lock then stays as it is.
+pub fn build_bundle(
+    files: &Files,
+    spec: Option<&Spec>,
+    options: &Options,
+    events: &(dyn Fn(Event) + Sync),
+) -> Result<Lock> {
+    Ok(build(files, spec, options, events)?)
+}
+
+fn build(
+    files: &Files,
+    spec: Option<&Spec>,
+    options: &Options,
+    events: &(dyn Fn(Event) + Sync),
+) -> miette::Result<Lock> {
+    let (store, lock_path) = (files.open_store()?, files.lock_path());
+    let locked = if options.update { None } else { lock::read(&lock_path)? };
+    let manifest = select(files, options, spec, locked.as_ref(), |line| events(Event::Note(line)))?;
+    let progress = |progress| events(Event::Progress(progress));
+    let transfers = |transfer| events(Event::Transfer(transfer));
+    let built = fmp_bundle::build_with(&store, &Tools::default(), &manifest, locked.as_ref(), &progress, &transfers)?;
+    lock::write(&lock_path, &built)?;
+    if manifest.outline().entry(host_program::NAME).is_some() && built.entry(host_program::NAME).is_none() {
+        let line = "fmp-host is left out: it is neither installed with FMP, nor can cargo build it here. Clusters work without it";
+        events(Event::Note(line.to_owned()));
+    }
+    Ok(built)
+}
+
+/// Selects what to build, and reports what differs from the description.
+fn select(
+    files: &Files,
+    options: &Options,
+    spec: Option<&Spec>,
+    locked: Option<&Lock>,
+    note: impl Fn(String),
+) -> miette::Result<Manifest> {
+    let manifest = bundle_description(files, options.manifest.as_deref(), spec)?;
+    let selection = Selection { prefer: &options.prefer, without: &options.without, locked };
+    let needed = |manifest: &Manifest| match spec {
+        _ if options.all => None,
+        // If the description lacks something, everything is built, and `fmp plan` names what is missing.
+        Some(spec) => role::used(spec, &manifest.outline()).ok(),
+        None => Some(manifest.whole()),
+    };
+    let selected = manifest.select(&selection, &needed)?;
+    for kept in &selected.kept {
+        note(format!("{kept}; `--update` takes the version of bundle.toml"));
+    }
+    if !selected.unneeded.is_empty() {
+        let unneeded = selected.unneeded.join(", ");
+        note(format!("left out, since this cluster does not need it: {unneeded} (`--all` includes it)"));
+    }
+    for server in &selected.silent {
+        note(format!("{server} does not answer: its files are made from other sources where possible"));
+    }
+    Ok(selected.manifest)
+}
+
+/// The description of the bundle: the file that was named, `bundle.toml` in the folder of `cluster.toml`, or the built-in one.
+fn bundle_description(files: &Files, named: Option<&Path>, spec: Option<&Spec>) -> miette::Result<Manifest> {
+    let own = files.file.with_file_name("bundle.toml");
+    if let Some(path) = named.or_else(|| Some(own.as_path()).filter(|path| path.exists())) {
+        return Ok(Manifest::read(path)?);
+    }
+    let shipped = Manifest::shipped();
+    let Some(spec) = spec else { return Ok(shipped) };
+    // The version of Kubernetes is in `cluster.toml`.
+    Ok(shipped.for_kubernetes(spec.kubernetes)?)
+}
