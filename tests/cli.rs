@@ -276,7 +276,7 @@ fn a_forged_plan_is_shown_completely_and_not_applied() {
     assert_eq!(code(&apply), 1);
     for said in [all_output(&show), all_output(&apply)] {
         assert!(said.contains("main-1/unit/kubelet.service: depends on itself"), "{said}");
-        assert!(said.contains(r"main-2/files: `/etc/../\u{1b}[2J` leads astray"), "{said}");
+        assert!(said.contains(r"main-2/files: `/etc/../\u{1b}[2J` has an empty, `.` or `..` component"), "{said}");
         assert!(said.contains("make a new plan with `fmp plan --out`"), "{said}");
     }
     assert!(String::from_utf8_lossy(&show.stdout).ends_with("waiting\n"), "the whole plan is shown");

@@ -60,7 +60,7 @@ fn finds_network_problems(lab: &Lab) {
 fn finds_dns_and_budget_problems(lab: &Lab) {
     let kubectl = |args: &[&str]| lab.kubectl(&[&["--namespace", "kube-system"], args].concat());
     kubectl(&["create", "poddisruptionbudget", "canary", "--selector=k8s-app=kube-dns", "--min-available=100%"]);
-    has_no_errors(lab, "kube-system/canary: 2 of 2 pods are healthy, 2 must be");
+    has_no_errors(lab, "kube-system/canary: 2 of 2 pods are healthy, the budget requires 2");
     kubectl(&["delete", "poddisruptionbudget", "canary"]);
     kubectl(&["scale", "deployment", "coredns", "--replicas=0"]);
     has_error(lab, "cluster: error: dns: the cluster's DNS does not answer");

@@ -41,7 +41,7 @@ pub(super) fn skew(profile: &Profile, hosts: &BTreeMap<&NodeName, &HostFacts>) -
             "clock",
             Severity::Error,
             message,
-            "set the clock and see why its time service did not".to_owned(),
+            "set the host's clock, then find out why no time service keeps it in sync".to_owned(),
         )
     });
     let operator_finding = is_beyond_limit(median).then(|| {

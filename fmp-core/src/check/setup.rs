@@ -113,8 +113,8 @@ fn no_dns_servers(spec: &Spec) -> Found {
         Dns::Coredns { forward: None } => Some((
             "dns",
             Severity::Warning,
-            "the host has no DNS server, so the cluster's DNS finds only names of the cluster".to_owned(),
-            "`forward = []` under [components.dns] if the network has none, or name its servers there".to_owned(),
+            "the host has no DNS server, so the cluster's DNS resolves only cluster-internal names".to_owned(),
+            "under [components.dns], set `forward` to the network's DNS servers, or to `[]` if it has none".to_owned(),
         )),
     }
 }

@@ -18,7 +18,7 @@ pub(super) fn problems(cluster: &Cluster<'_>) -> Vec<Problem> {
             never,
             "no eviction, although all pods are healthy",
             "they require as many healthy pods as there are, so no node with one of these pods can be drained",
-            "run one more pod, or require one less (`minAvailable`, `maxUnavailable`)",
+            "add a replica, or relax the budget: lower `minAvailable` or raise `maxUnavailable`",
         )
     });
     let now = (now.count > 0).then(|| {
@@ -36,7 +36,7 @@ pub(super) fn problems(cluster: &Cluster<'_>) -> Vec<Problem> {
 fn problem(budgets: &BudgetsSeen, what: &str, cause: &str, fix: &str) -> Problem {
     let line = |budget: &BudgetSeen| {
         let BudgetSeen { namespace, name, pods, healthy, needed } = budget;
-        format!("{namespace}/{name}: {healthy} of {pods} pods are healthy, {needed} must be")
+        format!("{namespace}/{name}: {healthy} of {pods} pods are healthy, the budget requires {needed}")
     };
     let BudgetsSeen { count, first } = budgets;
     let mut evidence: Vec<String> = first.iter().map(line).collect();

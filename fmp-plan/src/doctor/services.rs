@@ -58,8 +58,8 @@ fn problem(cluster: &Cluster<'_>, services: &[&LoadBalancerSeen], trouble: Troub
             ("has an address that [entrance.apps] does not list", "have addresses that [entrance.apps] does not list")
         }
         Trouble::Local => (
-            "can be unreachable: a work node answers only for its own pods",
-            "can be unreachable: a work node answers only for its own pods",
+            "may be unreachable because of `externalTrafficPolicy: Local`",
+            "may be unreachable because of `externalTrafficPolicy: Local`",
         ),
     };
     let what = match services.len() {

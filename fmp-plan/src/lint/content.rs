@@ -40,7 +40,8 @@ pub(super) fn check_step(step: &Step, findings: &mut Findings) {
             for issue in certificates {
                 let request = &issue.request;
                 if request.common_name.trim().is_empty() || request.days <= request.renew_days {
-                    findings.add(Rule::Certificate, &step.id, format!("{} has no name or ends too early", issue.path));
+                    let message = format!("{} has no common name, or is due for renewal as soon as issued", issue.path);
+                    findings.add(Rule::Certificate, &step.id, message);
                 }
             }
         }
@@ -52,9 +53,9 @@ fn path_mistake(path: &str) -> Option<&'static str> {
     let Some(parts) = path.strip_prefix('/') else { return Some("is not absolute") };
     let printable = |c: char| c.is_ascii_graphic();
     if parts.split('/').any(|part| matches!(part, "" | "." | "..")) {
-        Some("leads astray")
+        Some("has an empty, `.` or `..` component")
     } else if !parts.chars().all(printable) {
-        Some("holds what no path of ours holds")
+        Some("contains a space, a control character or a non-ASCII character")
     } else {
         None
     }

@@ -74,8 +74,8 @@ impl<'a> Graph<'a> {
                 let unit_name = |unit: &Disruption| format!("{} ({:?})", unit.node, unit.budget);
                 findings.add(
                     Rule::UnitCycle,
-                    format!("unit of {}", unit_name(one)),
-                    format!("it and the unit of {} wait for each other", unit_name(other)),
+                    format!("steps that disrupt {}", unit_name(one)),
+                    format!("deadlock with the steps that disrupt {}: they wait for each other", unit_name(other)),
                 );
             }
         }

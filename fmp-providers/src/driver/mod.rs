@@ -121,7 +121,7 @@ pub enum DriveError {
     #[error("no provider can change {}", name(.0))]
     NoProvider(Subject),
     /// More than one provider can change a subject of the plan.
-    #[error("{claims} providers can change {}, but exactly one must", name(.subject))]
+    #[error("{claims} providers claim {}, but only one may manage it", name(.subject))]
     ManyProviders {
         /// The subject of the plan.
         subject: Subject,

@@ -323,11 +323,11 @@ fn budgets_that_block_evictions_are_found() {
     let wanted = [
         (
             "1 disruption budget allows no eviction, although all pods are healthy",
-            "shop/web: 3 of 3 pods are healthy, 3 must be",
+            "shop/web: 3 of 3 pods are healthy, the budget requires 3",
         ),
         (
             "1 disruption budget allows no eviction, since too few pods are healthy",
-            "shop/db: 2 of 3 pods are healthy, 3 must be",
+            "shop/db: 2 of 3 pods are healthy, the budget requires 3",
         ),
     ];
     assert_eq!(reported, wanted.map(|(what, seen)| (what.to_owned(), vec![seen.to_owned()])));
@@ -400,7 +400,7 @@ fn unreachable_services_are_found() {
     assert_eq!(about_services(&ranges, &[balanced("web", false, &[40])]), astray);
     assert_eq!(about_services(&[], &[balanced("web", true, &[40])]), [], "it is somebody else's");
     let local = reported(
-        "1 Service of type LoadBalancer can be unreachable: a work node answers only for its own pods",
+        "1 Service of type LoadBalancer may be unreachable because of `externalTrafficPolicy: Local`",
         "shop/web: 198.18.0.30",
     );
     assert_eq!(about_services(&ranges, &[balanced("web", true, &[30])]), local);

@@ -160,10 +160,12 @@ impl EnvironmentError {
             }
             Self::Absent(_) => "run `fmp apply` to create it",
             Self::OtherAddress { .. } => "set the old address again, or delete the machine with `fmp destroy` first",
-            Self::AddressTaken { .. } => "give the new node another address, or call its table as the existing machine",
+            Self::AddressTaken { .. } => {
+                "give the new node another address, or rename its [nodes.NAME] table to the existing machine's name"
+            }
             Self::Silent { .. } => "read the complete console in console.log in the machine's folder",
             Self::Undead { .. } => {
-                "such a process waits for a disk: look for errors in `dmesg`, and restart this computer"
+                "the processes are probably stuck in disk I/O: look for errors in `dmesg`, and restart this computer"
             }
             Self::Mounted { .. } => "end the processes that use it (`fuser -vm PATH` lists them), then try again",
         }

@@ -55,7 +55,7 @@ async fn read_authority(
             Ok((certificate, key)) => {
                 let certificate = String::from_utf8_lossy(certificate.expose());
                 let unusable =
-                    |error| permanent_failure_with_cause(&format!("the authority on {node} can't sign"), error);
+                    |error| permanent_failure_with_cause(&format!("the CA key pair on {node} is unusable"), error);
                 return pki::Authority::load(&certificate, &key).map_err(unusable);
             }
             Err(error) => failure = error,

@@ -37,7 +37,7 @@ pub(super) fn fill_manifest(manifest: &[u8], files: &BTreeMap<Digest, PathBuf>) 
         let (before, mark) = rest.split_at(at);
         let end = position_of(mark, b"@\"").filter(|end| *end > 0);
         let (mark, after) =
-            mark.split_at(end.ok_or_else(|| permanent_failure("a mark for a file's content has no end"))?);
+            mark.split_at(end.ok_or_else(|| permanent_failure("a file placeholder in the manifest is not closed"))?);
         whole.extend_from_slice(before);
         match file_content(mark, files)? {
             Ok(encoded) => whole.extend_from_slice(encoded.expose()),
@@ -54,12 +54,12 @@ const MAX_CONTENT_BYTES: usize = 2 << 20;
 
 /// Returns the content for `mark` in base64, or the mismatch if the file has changed.
 fn file_content(mark: &[u8], files: &BTreeMap<Digest, PathBuf>) -> Result<Result<Secret, Mismatch>, Failure> {
-    let bad = || permanent_failure("a mark for a file's content names no digest");
+    let bad = || permanent_failure("a file placeholder in the manifest has no valid digest");
     let text = std::str::from_utf8(mark).ok().and_then(|mark| mark.strip_prefix(FILE)).ok_or_else(bad)?;
     let wanted: Digest = text.parse().map_err(|_| bad())?;
     let path = files
         .get(&wanted)
-        .ok_or_else(|| permanent_failure(format!("the file with the digest {wanted} is not in this run's list")))?;
+        .ok_or_else(|| permanent_failure(format!("the manifest needs an unknown local file with digest {wanted}")))?;
     let unread = |error| permanent_failure_with_cause(&format!("{} can't be read", path.display()), error);
     let content = Secret::new(fs::read(path).map_err(unread)?);
     let found = Digest::of(content.expose());

@@ -14,7 +14,8 @@ if [ -d ".$data/member" ]; then
     systemctl --quiet is-active -- "$unit" && answer already-done
 else
     # A member that has lost its data must not start again as a new one: it could vote twice.
-    [ "$state" != new ] || [ ! -e ./var/lib/fmp/etcd-born ] || stale /var/lib/fmp/etcd-born absent "a member that was ready once"
+    [ "$state" != new ] || [ ! -e ./var/lib/fmp/etcd-born ] ||
+        stale /var/lib/fmp/etcd-born absent "this marker: etcd has run here before, but its data is gone"
     for left in ".$data"/*; do
         [ ! -e "$left" ] || stale "$data" empty "${left#.}"
     done

@@ -47,7 +47,7 @@ case $how:$found in
     remove-answering:*)
         [ "$present" = "$id" ] || stale "etcd member $peer_url" "$id" "$found"
         answers >/dev/null 2>&1 ||
-            stale "etcd member $peer_url" "it answers" "it does not"
+            stale "etcd member $peer_url" "a member that answers" "one that does not"
         ;;
     remove:absent) answer already-done ;;
     remove:*) [ "$present" = "$id" ] || stale "etcd member $peer_url" "$id" "$found" ;;

@@ -101,7 +101,7 @@ finish() {
 # same_volume: ends the script if the ledger has another volume. An entry without a disk, left by a power failure, is ignored.
 same_volume() {
     other=$(sed -n 's/^disk //p; s/^uuid //p' "$entry" 2>/dev/null | grep -vxF -e "$disk" -e "$uuid" | tr '\n' ' ')
-    [ -z "$other" ] || stale "the volume of the ledger" "$disk $uuid" "$other"
+    [ -z "$other" ] || stale "the volume that FMP has recorded on this host" "$disk $uuid" "$other"
 }
 # unless_made: returns if the volume was not finished yet.
 unless_made() {
@@ -115,7 +115,7 @@ has_begun() { has "disk $disk" && has "uuid $uuid"; }
 # made_here: returns if the volume was finished and its disk is present.
 made_here() {
     same_volume
-    has made || stale "$disk" "the volume" "no finished volume"
+    has made || stale "$disk" "a fully created volume" "none"
     is uuid "$uuid" || stale "$disk" "$uuid" "$(told uuid)"
 }
 # mounted_at DIRECTORY: returns if the volume is mounted there. Sets `size` to the size of the file system.
