@@ -59,10 +59,18 @@ pub use fmp_plan as planner;
 pub use fmp_providers as providers;
 pub use fmp_sim as sim;
 
-use fmp_core::{bundle::Lock, manifest::Unread, observed::Observed, role, spec::Spec};
-use fmp_plan::Plan;
+use fmp_core::{
+    bundle::Lock,
+    manifest::Unread,
+    observed::{Details, Observed},
+    role,
+    spec::Spec,
+    upgrade::Route,
+};
+use fmp_plan::{Plan, upgrade::Goal};
 
-/// Makes the plan that brings a cluster from the observed state to the state in its specification.
+/// Makes the plan that brings a cluster from the observed state to the state in its specification. For an
+/// [upgrade](fmp_core::upgrade) across several versions, it is the plan for the next hop. [`Goal`] also uses the details of an observation.
 ///
 /// # Errors
 /// The bundle lacks a program or an image that the cluster needs.
@@ -76,8 +84,5 @@ pub fn plan(spec: &Spec, lock: &Lock, observed: &Observed) -> Result<Plan, role:
 /// # Errors
 /// The bundle lacks a program or an image that the cluster needs.
 pub fn plan_with(spec: &Spec, lock: &Lock, observed: &Observed, unread: &Unread) -> Result<Plan, role::LowerError> {
-    let lowered = role::lower(spec, lock, observed)?;
-    let inputs =
-        fmp_plan::Inputs { spec, bundle: lock.digest(), desired: &lowered.desired, silent: &lowered.waiting, observed };
-    Ok(fmp_plan::plan_with(inputs, unread))
+    Ok(Goal::new(spec, &Route::new(spec, lock)?, unread).plan(observed, &Details::default())?.plan)
 }

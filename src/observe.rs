@@ -7,6 +7,7 @@ use fmp_core::{
     check,
     role::{self, paths},
     spec::{Dns, Role, SettingsVersion, Spec},
+    upgrade::Route,
 };
 use fmp_exec::{
     ExtraQuestions, Questions, ask,
@@ -38,7 +39,7 @@ pub enum QuestionSet {
 /// # Errors
 /// The bundle lacks a program or an image that the cluster needs.
 pub fn questions(spec: &Spec, lock: &Lock) -> Result<Questions, role::LowerError> {
-    Ok(ask::questions(spec, &role::questions_graph(spec, lock)?))
+    ask::questions_on_route(spec, &Route::new(spec, lock)?)
 }
 
 /// Adds the questions about the requirement profile: ports, programs, kernel modules, sysctls, and settings of the host that can

@@ -9,9 +9,11 @@ use std::{
 use fmp::{
     Cluster, Files, Message,
     apply::{Options, Refusal},
+    core::observed::Fact,
     doctor::Kind,
     observe::QuestionSet,
     planner::Standing,
+    sim::scenario::lock_for_upgrade,
 };
 use tempfile::TempDir;
 
@@ -96,4 +98,24 @@ async fn the_functions_can_run_in_tasks() {
     });
     let error = task.await.unwrap().unwrap_err();
     assert!(error.to_string().contains("no section [backup]"), "{error}");
+}
+
+#[tokio::test]
+async fn an_upgrade_needs_room_for_the_programs_of_all_hops() {
+    let (_folder, files) = files();
+    let old = Cluster::open(files.clone()).unwrap();
+    fmp::apply::prepare(&old, None).await.unwrap().unwrap().carry_out(Options::default()).await.unwrap();
+    fs::write(&files.file, CLUSTER.replace("1.29.15", "1.37.3")).unwrap();
+    fs::write(files.lock_path(), lock_for_upgrade(old.lock(), "1.37.3".parse().unwrap()).render()).unwrap();
+    let cluster = Cluster::open(files).unwrap();
+    let mut observed = cluster.observe(QuestionSet::Plan).await.unwrap();
+    let plan = cluster.plan(&observed).unwrap();
+    assert_eq!(fmp::upgrade::obstacles(&cluster, &observed, &plan).await.unwrap(), None);
+
+    // The first hop brings nothing to a work node.
+    let Some(Fact::Known(host)) = observed.observed.hosts.get_mut("work-1") else { panic!("work-1 does not answer") };
+    host.facts.root_free_bytes = host.facts.root_bytes / 10;
+    let obstacles = fmp::upgrade::obstacles(&cluster, &observed, &plan).await.unwrap().unwrap();
+    assert!(matches!(&obstacles.lines[..], [line] if line.starts_with("work-1: the new programs need")), "{obstacles}");
+    assert!(obstacles.stop_this_plan);
 }

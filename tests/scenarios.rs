@@ -14,6 +14,7 @@ use std::{
     thread,
 };
 
+use fmp::{core::bundle::Lock, sim::scenario::lock_for_upgrade};
 use tempfile::TempDir;
 
 fn fixtures() -> PathBuf {
@@ -77,6 +78,13 @@ impl StoryRun {
                     let text = fs::read_to_string(self.path_of(file)).unwrap();
                     fs::write(self.path_of(file), text.replace(from, to)).unwrap();
                 }
+            }
+            ["upgrade", "to", to] => {
+                let old = Lock::parse(&fs::read_to_string(self.path_of("bundle.lock")).unwrap()).unwrap();
+                let text = fs::read_to_string(self.path_of("cluster.toml")).unwrap();
+                fs::write(self.path_of("cluster.toml"), text.replace(&old.kubernetes().unwrap().to_string(), to))
+                    .unwrap();
+                fs::write(self.path_of("bundle.lock"), lock_for_upgrade(&old, to.parse().unwrap()).render()).unwrap();
             }
             ["says", "not", ..] => return self.check_output(&words[2..]).map_or(Ok(()), |()| Err(self.said.clone())),
             ["says", ..] => return self.check_output(&words[1..]),

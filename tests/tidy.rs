@@ -2,8 +2,11 @@
 //! checks protect.
 //!
 //! A check gets one file and returns what is wrong with the file. Each check runs on every file of the repository. Each check
-//! also has a test with a file that it must refuse, because a check that can't fail is a defect. Exceptions are listed at the
-//! beginning of this file, each with its reason. An exception that is no longer needed is a failure too.
+//! also has a test with a file that it must refuse, because a check that can't fail is a defect. Exceptions are listed in
+//! `tidy/exceptions.rs`, each with its reason. An exception that is no longer needed is a failure too.
+
+#[path = "tidy/exceptions.rs"]
+mod exceptions;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,6 +17,8 @@ use std::{
     process::{Command, Stdio},
     sync::OnceLock,
 };
+
+use exceptions::{Exception, PATHS, SLEEPS};
 
 /// The folders of the crates that use no I/O, clock, randomness or runtime.
 const PURE: &[&str] = &["fmp-core", "fmp-plan", "fmp-plan/exec", "fmp-plan/sim"];
@@ -40,17 +45,6 @@ const SOURCE_LINES: usize = 600;
 /// The largest number of lines in an expected output. People do not read a longer output in a review.
 const EXPECTED_LINES: usize = 200;
 
-/// A place where a text is allowed that is forbidden in other files.
-struct Exception {
-    path: &'static str,
-    what: &'static str,
-    why: &'static str,
-}
-
-const fn exception(path: &'static str, what: &'static str, why: &'static str) -> Exception {
-    Exception { path, what, why }
-}
-
 // Each text is written in two parts, so that this file does not contain the forbidden texts itself.
 const ROOT: &str = concat!("/ro", "ot/");
 const HOME: &str = concat!("/ho", "me/");
@@ -67,65 +61,6 @@ const REGISTRIES: &[&str] = &[
     concat!("archive.ubuntu", ".com"),
     concat!("pypi", ".org"),
     concat!("registry.npmjs", ".org"),
-];
-
-const LOCAL_CGROUP: &str = "fmp-providers/src/environment/local/cgroup.rs";
-const LOCAL_MACHINE: &str = "fmp-providers/src/environment/local/machine.rs";
-const LOCAL_MOUNTS: &str = "fmp-providers/src/environment/local/mounts.rs";
-const REAL_MACHINES: &str = "fmp-providers/tests/real_machines.rs";
-const REAL_LAB: &str = "tests/real/lab.rs";
-const FENCE: &str = "fmp-providers/src/hosts/fence.sh";
-const EXTENSIONS: &str = "fmp-providers/src/hosts/apply/scripts/extensions.sh";
-const READY: &str = "fmp-providers/src/hosts/ready.sh";
-const PACKAGES: &str = "fmp-providers/src/hosts/apply/scripts/packages-install.sh";
-const TRIALS: &str = "fmp-providers/src/hosts/trials.sh";
-const WATCH: &str = "fmp-providers/src/hosts/watch.sh";
-const REAL_HOSTS: &str = "tests/real/hosts.rs";
-
-/// Uses of `sleep` that are allowed, because they are not fixed waits.
-const SLEEPS: &[Exception] = &[
-    exception(
-        "fmp-providers/bundle/src/retry.rs",
-        "sleep",
-        "a server that fails for a moment does not say when it works again; the attempts are limited",
-    ),
-    exception(
-        "fmp-providers/host/src/renew/mod.rs",
-        "sleep",
-        "the API is asked again until a request is approved or a server has restarted; with a time limit",
-    ),
-    exception(
-        "fmp-providers/s3/src/connection.rs",
-        "sleep",
-        "a storage does not say when it has less to do; with a time limit",
-    ),
-    exception("fmp-providers/src/driver/drive.rs", "sleep", "the executor's own clock, which says when to wake it"),
-    exception("fmp-providers/src/driver/tests.rs", "sleep", "steps that take a while, in time that is made up"),
-    exception("fmp-providers/src/hosts/watch.rs", "sleep", "a wait that was cut off begins again; bounded"),
-    exception(LOCAL_CGROUP, "sleep", "the kernel does not report that a group is empty; with a time limit"),
-    exception(LOCAL_MACHINE, "sleep", "a booting machine gives no signal; with a time limit"),
-    exception(LOCAL_MOUNTS, "sleep", "the kernel does not report that a mount is unused; with a time limit"),
-    exception(REAL_MACHINES, "sleep", "a machine that reboots is asked again; bounded"),
-    exception(REAL_LAB, "sleep", "what comes by itself is looked at again; bounded"),
-    exception("src/apply/drive.rs", "sleep", "the cluster is observed again until the API answers; with a time limit"),
-    exception("fmp-core/src/role/data/host.sh", "sleep", "a network that comes late tells a shell nothing; bounded"),
-    exception(FENCE, "sleep", "commands of other runs don't report their end; with a time limit"),
-    exception(EXTENSIONS, "sleep", "kubectl of Kubernetes 1.29 can't wait for an object to be created; bounded"),
-    exception(READY, "sleep", "a server does not say when it is ready; with a time limit"),
-    exception(PACKAGES, "sleep", "nothing in a shell waits for a lock of this kind; bounded"),
-    exception("fmp-providers/src/hosts/folders.sh", "sleep", "an unused mount gives no signal; with a time limit"),
-    exception("fmp-providers/src/hosts/network.sh", "sleep", "an ended process gives no signal; with a time limit"),
-    exception(TRIALS, "sleep", "the kernel does not tell a shell when a program listens; with a time limit"),
-    exception(WATCH, "sleep", "systemd tells a shell nothing of a unit's state; bounded"),
-];
-
-/// Paths that look like paths of a private computer but are not.
-const PATHS: &[Exception] = &[
-    exception("fixtures/ssh-7/cluster.toml", HOME, "an example of a key's path"),
-    exception("tests/released/fixtures/ssh-7.toml", HOME, "the same file, as it was in the first release"),
-    exception(REAL_MACHINES, HOME, "on a machine that the test makes"),
-    exception(REAL_MACHINES, ROOT, "on a machine that the test makes"),
-    exception(REAL_HOSTS, HOME, "on a machine that the test makes"),
 ];
 
 /// A file of the repository.

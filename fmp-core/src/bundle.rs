@@ -15,16 +15,22 @@ use std::{
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, VariantNames};
 
-use crate::{Digest, os::Need, resource::full_reference};
+use crate::{Digest, KubeVersion, os::Need, resource::full_reference};
 
-/// The only format of `bundle.lock` that this version of FMP reads and writes.
-const FORMAT: u32 = 1;
+/// The format of a lock without programs of earlier versions.
+const FIRST_FORMAT: u32 = 1;
+
+/// The newest format of `bundle.lock`. It adds the tables `[earlier]`.
+const FORMAT: u32 = 2;
 
 /// The content of `bundle.lock`: one [`Entry`] for each artifact, sorted by name.
 ///
 /// The text of a lock does not depend on the order in which its entries were added.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Lock(BTreeMap<ArtifactName, Entry>);
+pub struct Lock {
+    entries: BTreeMap<ArtifactName, Entry>,
+    earlier: BTreeMap<KubeVersion, Self>,
+}
 
 /// One artifact of the bundle: a program, an image or a package.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -120,7 +126,7 @@ pub enum LockError {
         source: toml::de::Error,
     },
     /// The lock has a format that this version of FMP does not read. Another release of FMP wrote it.
-    #[error("line {line} of the lock: format {found}, this version of fmp reads format {FORMAT}")]
+    #[error("line {line} of the lock: format {found}, this version of fmp reads formats {FIRST_FORMAT} and {FORMAT}")]
     Format {
         /// The number of the line that names the format, counted from 1.
         line: usize,
@@ -142,27 +148,49 @@ pub enum LockError {
 impl Lock {
     /// The artifact called `name`, if the lock has one.
     pub fn entry(&self, name: &str) -> Option<&Entry> {
-        self.0.get(name)
+        self.entries.get(name)
     }
 
     /// The version of Kubernetes in the bundle. `None` if the bundle has no kubelet of a released version.
-    pub fn kubernetes(&self) -> Option<crate::KubeVersion> {
+    pub fn kubernetes(&self) -> Option<KubeVersion> {
         self.entry("kubelet")?.version.parse().ok()
     }
 
-    /// All artifacts, sorted by name.
+    /// All artifacts, sorted by name. Those of [earlier versions](Self::earlier) are not among them.
     pub fn entries(&self) -> impl ExactSizeIterator<Item = &Entry> {
-        self.0.values()
+        self.entries.values()
     }
 
     /// Adds `entry` to the lock. Returns the former entry of the same name, if there was one.
     pub fn insert(&mut self, entry: Entry) -> Option<Entry> {
-        self.0.insert(entry.name.clone(), entry)
+        self.entries.insert(entry.name.clone(), entry)
     }
 
     /// Adds all entries of `other`. They replace entries that have the same names.
     pub fn merge(&mut self, other: Self) {
-        self.0.extend(other.0);
+        self.entries.extend(other.entries);
+    }
+
+    /// Takes the entry `name` out of the lock.
+    pub fn remove(&mut self, name: &str) -> Option<Entry> {
+        self.entries.remove(name)
+    }
+
+    /// The artifacts for the versions of Kubernetes through which an [upgrade](crate::upgrade) goes.
+    pub const fn earlier(&self) -> &BTreeMap<KubeVersion, Self> {
+        &self.earlier
+    }
+
+    /// Replaces the artifacts for earlier versions.
+    #[must_use]
+    pub fn with_earlier(self, earlier: impl IntoIterator<Item = (KubeVersion, Self)>) -> Self {
+        let flat = |(version, lock): (KubeVersion, Self)| (version, Self { earlier: BTreeMap::new(), ..lock });
+        Self { earlier: earlier.into_iter().map(flat).collect(), ..self }
+    }
+
+    /// All artifacts, followed by those of earlier versions.
+    pub fn all_entries(&self) -> impl Iterator<Item = &Entry> {
+        self.entries().chain(self.earlier.values().flat_map(Self::entries))
     }
 
     /// The digest of the whole lock. A plan names it in its basis.
@@ -177,9 +205,13 @@ impl Lock {
             text.write_fmt(args).expect("writing to a String can't fail");
             text.push('\n');
         };
-        line(format_args!("format = {FORMAT}\nartifacts = {}", self.0.len()));
-        for Entry { name, version, digest, size, kind, source, manifest } in self.0.values() {
-            line(format_args!("\n[artifact.{name}]\nversion = {}", quoted(version)));
+        let format = if self.earlier.is_empty() { FIRST_FORMAT } else { FORMAT };
+        line(format_args!("format = {format}\nartifacts = {}", self.all_entries().count()));
+        let earlier = self.earlier.iter().map(|(version, lock)| (format!("earlier.\"{version}\""), lock));
+        let tables: Vec<(String, &Self)> = [("artifact".to_owned(), self)].into_iter().chain(earlier).collect();
+        let entries = tables.iter().flat_map(|(table, lock)| lock.entries().map(move |entry| (table, entry)));
+        for (table, Entry { name, version, digest, size, kind, source, manifest }) in entries {
+            line(format_args!("\n[{table}.{name}]\nversion = {}", quoted(version)));
             match kind {
                 Kind::Binary => {}
                 Kind::Image(reference) => line(format_args!("image = {}", quoted(reference))),
@@ -207,21 +239,25 @@ impl Lock {
             let at = source.span().unwrap_or(text.len()..text.len());
             LockError::Text { line: line(at), source }
         })?;
-        if *raw.format.get_ref() != FORMAT {
+        if !(FIRST_FORMAT..=FORMAT).contains(raw.format.get_ref()) {
             return Err(LockError::Format { line: line(raw.format.span()), found: raw.format.into_inner() });
         }
-        if raw.artifacts != raw.artifact.len() {
-            let (promised, found) = (raw.artifacts, raw.artifact.len());
+        let named = |entries: RawEntries| -> Self { entries.into_iter().map(|(name, raw)| raw.named(name)).collect() };
+        let earlier = raw.earlier.into_iter().map(|(version, entries)| (version, named(entries)));
+        let lock = named(raw.artifact).with_earlier(earlier);
+        let (promised, found) = (raw.artifacts, lock.all_entries().count());
+        if promised != found {
             return Err(LockError::Truncated { line: text.lines().count(), promised, found });
         }
-        Ok(raw.artifact.into_iter().map(|(name, raw)| raw.named(name)).collect())
+        Ok(lock)
     }
 }
 
 impl FromIterator<Entry> for Lock {
     /// Collects entries into a lock. If several entries have the same name, the last one stays.
     fn from_iter<I: IntoIterator<Item = Entry>>(entries: I) -> Self {
-        Self(entries.into_iter().map(|entry| (entry.name.clone(), entry)).collect())
+        let entries = entries.into_iter().map(|entry| (entry.name.clone(), entry)).collect();
+        Self { entries, earlier: BTreeMap::new() }
     }
 }
 
@@ -231,8 +267,12 @@ struct RawLock {
     format: toml::Spanned<u32>,
     artifacts: usize,
     #[serde(default)]
-    artifact: BTreeMap<ArtifactName, RawEntry>,
+    artifact: RawEntries,
+    #[serde(default)]
+    earlier: BTreeMap<KubeVersion, RawEntries>,
 }
+
+type RawEntries = BTreeMap<ArtifactName, RawEntry>;
 
 /// An entry as `bundle.lock` contains it. An entry with the key `image` is an image, one with `package` is a package.
 #[derive(Deserialize)]
@@ -380,8 +420,8 @@ mod tests {
         let text = sample().into_iter().collect::<Lock>().render();
         let line_of = |from: &str, to: &str| Lock::parse(&text.replacen(from, to, 1)).unwrap_err().to_string();
         assert_eq!(
-            line_of("format = 1", "format = 2"),
-            "line 2 of the lock: format 2, this version of fmp reads format 1"
+            line_of("format = 1", "format = 3"),
+            "line 2 of the lock: format 3, this version of fmp reads formats 1 and 2"
         );
         for (from, to, line) in [
             ("size = 42", "size = 42\nsmell = 3", 10),

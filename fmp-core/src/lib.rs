@@ -49,6 +49,7 @@ mod shortened;
 pub mod spec;
 pub mod text;
 pub mod tree;
+pub mod upgrade;
 mod version;
 
 pub use digest::Digest;

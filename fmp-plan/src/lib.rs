@@ -15,12 +15,14 @@ pub mod lint;
 #[cfg(test)]
 mod oracle;
 pub mod plan;
+mod postpone;
 pub mod render;
 pub mod safety;
 mod snapshot;
 pub mod step;
 #[cfg(test)]
 mod testing;
+pub mod upgrade;
 
 pub use action::{Action, ActionKind};
 pub use basis::{Changed, changed};
@@ -30,7 +32,11 @@ use fmp_core::{
     manifest::Unread,
     observed::Observed,
     resource::{Capability, Resource, ResourceId, Scope},
-    role::paths::{ENCRYPTION_KEYS, ENCRYPTION_SCRIPT, key, unit::APISERVER, unit_file},
+    role::paths::{
+        ENCRYPTION_KEYS, ENCRYPTION_SCRIPT, key,
+        unit::{APISERVER, ETCD, KUBELET},
+        unit_file,
+    },
     spec::Spec,
 };
 pub use plan::Plan;
@@ -40,6 +46,7 @@ pub use step::{Step, StepId};
 use crate::{
     diff::{Delta, Extra, Sides, TrustMap, Work},
     plan::{Basis, Waiting},
+    safety::{EtcdObstacle, EtcdReleases},
     step::Budget,
 };
 
@@ -66,6 +73,10 @@ pub fn plan(inputs: Inputs<'_>) -> Plan {
 /// Makes a plan like [`plan()`]. `unread` lists files in folders of manifests that contain no object or are not read. An
 /// object whose manifest may have been in such a file is not deleted.
 pub fn plan_with(inputs: Inputs<'_>, unread: &Unread) -> Plan {
+    plan_with_etcd(inputs, unread, &EtcdReleases::default())
+}
+
+fn plan_with_etcd(inputs: Inputs<'_>, unread: &Unread, etcd: &EtcdReleases) -> Plan {
     let Inputs { spec, bundle, observed, .. } = inputs;
     let foreign = safety::foreign(spec, inputs.desired, observed);
     let mut plan = Plan {
@@ -85,13 +96,13 @@ pub fn plan_with(inputs: Inputs<'_>, unread: &Unread) -> Plan {
         texts: std::collections::BTreeMap::new(),
     };
     if plan.waiting.is_empty() {
-        fill_plan(&mut plan, inputs, unread);
+        fill_plan(&mut plan, inputs, unread, etcd);
     }
     plan::format1::say_why(&mut plan);
     plan
 }
 
-fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread) {
+fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread, etcd: &EtcdReleases) {
     let Inputs { spec, desired, silent, observed, .. } = inputs;
     let trust = TrustMap::new(spec, desired, observed);
     let sides = Sides { spec, desired, observed, trust: &trust };
@@ -104,10 +115,10 @@ fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread) {
     }
     let mut deltas = diff::differences(sides);
     let versions = safety::Versions::new(spec, desired, observed);
-    if let Some(refused) = versions.refused() {
-        plan.waiting.push(refused);
-        return;
-    }
+    let postponed = match judge_versions(sides, &versions, etcd, &mut deltas) {
+        Ok(postponed) => postponed,
+        Err(refused) => return plan.waiting.push(refused),
+    };
     let nodes = safety::Nodes::new(spec, observed);
     let safety::KeyVerdict { obstacles, consents } = safety::judge_keys(spec, observed);
     plan.consents.extend(consents);
@@ -119,6 +130,9 @@ fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread) {
         expand::hold_back(sides, &mut deltas, &mut held_files);
     }
     expand::hold_back(sides, &mut deltas, &mut held_files);
+    diff::release_waiting_nodes(sides, &mut deltas, |deltas| {
+        expand::free(sides, deltas, |unit| &*unit.name == KUBELET)
+    });
     let (changing, waiting) = expand::sort_out(sides, &deltas, &held_files);
     let (mut extras, told) = diff::extras(sides, &deltas, &changing, unread);
     let works = || changing.iter().filter_map(|handle| deltas[handle.index()].work());
@@ -132,16 +146,40 @@ fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread) {
     );
     plan.basis.facts = basis::premises(sides, &deltas, &changing, facts);
     plan.consents.extend(works().chain(extra_works()).flat_map(|work| &work.consents).cloned());
-    plan.consents.extend(expanded.steps.iter().filter_map(|step| safety::eviction_agreed(&step.action)));
+    plan.consents.extend(expanded.steps.iter().filter_map(|step| safety::eviction_agreed(spec, &step.action)));
     plan.changes = expanded.changes;
     plan.steps = expanded.steps;
     plan.texts = expanded.texts;
     plan.waiting =
         silent.iter().map(|(node, why)| waiting_for_silent_node(observed, node, why)).chain(waiting).collect();
-    plan.waiting.extend(extras.iter().filter_map(Extra::waiting));
+    plan.waiting.extend(extras.iter().filter_map(Extra::waiting).chain(postponed));
     plan.notes.extend(diff::authority_expiry_notes(sides).into_iter().chain(told));
     snapshot::add(plan, sides);
     plan.sort_lists();
+}
+
+/// Lets apiservers and etcd keep their versions if an upgrade can't begin now, and returns what waits because of this. Fails if the
+/// cluster can't go to the wanted versions at all.
+fn judge_versions(
+    sides: Sides<'_>,
+    versions: &safety::Versions,
+    etcd: &EtcdReleases,
+    deltas: &mut [Delta],
+) -> Result<Vec<Waiting>, Waiting> {
+    if let Some(refused) = versions.refused() {
+        return Err(refused);
+    }
+    let etcd_waits = match etcd.obstacle(versions) {
+        Some(EtcdObstacle::Refused(until)) => {
+            return Err(Waiting { what: format!("etcd {}", etcd.wanted), until, node: None });
+        }
+        Some(EtcdObstacle::Later(until)) => Some(until),
+        None => None,
+    };
+    let api_waits = versions.waits_for_api();
+    let units = [(ETCD, etcd_waits.or_else(|| api_waits.clone())), (APISERVER, api_waits)];
+    let keep = |(unit, until): (&str, Option<String>)| Some(postpone::keep_version(sides, deltas, unit, &until?));
+    Ok(units.into_iter().filter_map(keep).flatten().collect())
 }
 
 fn waiting_for_silent_node(observed: &Observed, node: &NodeName, why: &str) -> Waiting {
@@ -228,7 +266,7 @@ fn changes_apiserver(sides: Sides<'_>, changing: &[Handle]) -> bool {
     changing.iter().any(is_apiserver)
 }
 
-/// The budgets of a plan: one main at a time, and a tenth of the work nodes, at least one.
+/// The budgets of a plan: one main at a time, and as many nodes as may be away.
 fn budgets(spec: &Spec) -> std::collections::BTreeMap<Budget, u32> {
     let nodes = u32::try_from(safety::max_unavailable(spec)).unwrap_or(u32::MAX);
     [(Budget::Mains, 1), (Budget::Works, nodes)].into_iter().collect()

@@ -7,7 +7,12 @@ use std::{
     time::Duration,
 };
 
-use fmp_core::{NodeName, bundle::Lock, observed::Observed, spec::Spec};
+use fmp_core::{
+    NodeName,
+    observed::{Observation, Observed},
+    spec::Spec,
+    upgrade::Route,
+};
 use fmp_exec::{
     Context, Judgement, Provider, Questions,
     journal::{self, Header},
@@ -15,17 +20,25 @@ use fmp_exec::{
     lease::client::LeaseClient,
     run::{Run, RunCommand, RunEnd, RunEvent, earlier},
 };
-use fmp_plan::{Plan, Standing, Step, codec};
+use fmp_plan::{Plan, Standing, Step, codec, upgrade::Goal};
 use fmp_providers::driver::{self, DriveError, Judge, lease::Lease};
 
-use super::{ApplyError, Event, Options, Report, interrupts::Interrupts, process};
-use crate::observe;
+use super::{ApplyError, Approval, Event, Options, Report, interrupts::Interrupts, process};
+use crate::{
+    observe,
+    upgrade::{self, Obstacles},
+};
+
+/// How often a cluster is checked before the next hop of an upgrade is refused, and the pause between two checks. Pods and Nodes need
+/// some time after the hop before.
+const UPGRADE_CHECKS: u32 = 18;
+const UPGRADE_PAUSE_MS: u64 = 5_000;
 
 /// The target state of a cluster, and the questions whose answers a plan needs.
 #[derive(Clone, Copy)]
 pub(super) struct TargetState<'a> {
     pub(super) spec: &'a Spec,
-    pub(super) lock: &'a Lock,
+    pub(super) route: &'a Route,
     pub(super) questions: &'a Questions,
 }
 
@@ -60,7 +73,7 @@ impl<'a, 'o> Driver<'a, 'o> {
         interrupts: &'a Interrupts,
         options: &'a mut Options<'o>,
     ) -> Self {
-        let run = Run::new(process::record_of_this_process(), options.approval);
+        let run = Run::new(process::record_of_this_process(), options.approval).on_route(target.route);
         let run = if options.waits_for_api { run } else { run.without_api_retries() };
         Self { target, providers, interrupts, options, run, planned: None, lease: None, last: None }
     }
@@ -102,15 +115,42 @@ impl<'a, 'o> Driver<'a, 'o> {
         self.run.on(RunEvent::Planned { spec: self.target.spec, observed, plan })
     }
 
-    async fn observe(&mut self, after_ms: u64) -> Result<Vec<RunCommand>, ApplyError> {
-        let TargetState { spec, lock, questions } = self.target;
+    async fn observe(&mut self, mut after_ms: u64) -> Result<Vec<RunCommand>, ApplyError> {
+        let mut checks_left = if self.options.waits_for_api { UPGRADE_CHECKS } else { 1 };
+        loop {
+            let (observed, plan) = self.plan(after_ms).await?;
+            let Some(obstacles) = self.obstacles(&observed, &plan).await else {
+                return Ok(self.accept_plan(observed.observed, plan));
+            };
+            (checks_left, after_ms) = (checks_left - 1, UPGRADE_PAUSE_MS);
+            if checks_left == 0 {
+                if let Some(lease) = self.lease.take() {
+                    lease.release().await;
+                }
+                return Err(ApplyError::Upgrade(obstacles));
+            }
+        }
+    }
+
+    /// What would stop the upgrade that `plan` begins, if this run may carry the plan out.
+    async fn obstacles(&mut self, observed: &Observation, plan: &Plan) -> Option<Obstacles> {
+        let may_run = self.options.approval == Approval::EveryPlan && plan.standing() == Standing::Steps;
+        let cluster = self.options.cluster.filter(|_| may_run)?;
+        let found = upgrade::find_obstacles(cluster, observed, plan, &|_| {}).await;
+        let found = found.unwrap_or_else(|error| Some(Obstacles::unknown(cluster, &error)));
+        found.filter(|obstacles| obstacles.stop_this_plan)
+    }
+
+    async fn plan(&mut self, after_ms: u64) -> Result<(Observation, Plan), ApplyError> {
+        let TargetState { spec, route, questions } = self.target;
         tokio::time::sleep(Duration::from_millis(after_ms)).await;
         let mut questions = questions.clone();
         let is_first = self.planned.is_none();
         if is_first {
             observe::add_requirements(&mut questions, spec);
         }
-        let observed = observe::observe(self.providers, &Context::default(), &questions).await;
+        let mut observed = observe::observe_in_detail(self.providers, &Context::default(), &questions).await;
+        self.run.leave_out_stuck_hosts(&mut observed.observed);
         let unfit = if is_first { super::unfit(spec, &observed) } else { Vec::new() };
         if !unfit.is_empty() {
             return Err(ApplyError::Unfit(unfit));
@@ -120,11 +160,11 @@ impl<'a, 'o> Driver<'a, 'o> {
             Some(until) => unread.until_newer(until),
             None => unread,
         };
-        let plan = crate::plan_with(spec, lock, &observed, &unread).map_err(ApplyError::Plan)?;
+        let plan = Goal::new(spec, route, &unread).plan(&observed, &observed.details).map_err(ApplyError::Plan)?.plan;
         if is_first {
             try_out_new_hosts(self.target.spec, self.providers, &observed, &plan).await?;
         }
-        Ok(self.accept_plan(observed, plan))
+        Ok((observed, plan))
     }
 
     async fn take_lease(&mut self, lease: LeaseClient) -> Result<Vec<RunCommand>, ApplyError> {
@@ -179,6 +219,9 @@ impl<'a, 'o> Driver<'a, 'o> {
             (path, Header { format: journal::FORMAT, cluster, plan, epoch: cx.epoch, began })
         });
         let events = &mut self.options.events;
+        if let Some(hop) = fmp_plan::upgrade::hop_of(plan) {
+            events(&Event::Hop(hop));
+        }
         let mut sink = |progress: &fmp_exec::Progress| events(&Event::Progress(progress));
         let report = driver::run(plan, self.providers, cx, &self.target, options, &mut sink).await;
         self.run.on(match self.last.insert(report) {

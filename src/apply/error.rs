@@ -5,6 +5,8 @@ use fmp_exec::lease::Refused;
 use fmp_providers::driver::DriveError;
 use miette::miette;
 
+use crate::upgrade::Obstacles;
+
 /// The reason why the last round of a run did not start. This round changed nothing.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -18,6 +20,9 @@ pub enum ApplyError {
     /// New hosts do not meet the requirements of their profile.
     #[error("{} errors on new hosts: nothing was changed: {}", .0.len(), messages(.0))]
     Unfit(Vec<Finding>),
+    /// The next plan would begin an upgrade, or one of its hops, that would stop half-way.
+    #[error("{0}")]
+    Upgrade(Obstacles),
     /// No provider can store a lease on this main.
     #[error("no provider can store the lease on {0}: one has to return it from `Provider::lease`")]
     NoLease(NodeName),

@@ -22,6 +22,7 @@ use fmp_core::{
     check::{self, TrialResults, Trials},
     observed::{Fact, Observed},
     spec::Spec,
+    upgrade::Route,
 };
 pub use fmp_exec::run::{Approval, RoundResult, RunEnd, RunNews};
 use fmp_exec::{
@@ -56,7 +57,9 @@ pub async fn apply(
     let interrupts = Interrupts::default();
     let mut options = Options { first: None, interrupts: Options::no_interrupts(), ..options };
     let questions = observe::questions(spec, lock).map_err(ApplyError::Questions)?;
-    let driver = Driver::new(TargetState { spec, lock, questions: &questions }, providers, &interrupts, &mut options);
+    let route = Route::new(spec, lock).map_err(ApplyError::Questions)?;
+    let target = TargetState { spec, route: &route, questions: &questions };
+    let driver = Driver::new(target, providers, &interrupts, &mut options);
     tokio::select! {
         report = driver.run(first) => report,
         () = interrupts.wait_for_request_between_plans(&mut requests) => Err(ApplyError::Stopped),

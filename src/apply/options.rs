@@ -12,6 +12,8 @@ use fmp_plan::Plan;
 use fmp_providers::driver;
 use tokio::sync::mpsc;
 
+use crate::Cluster;
+
 /// Something that happened during [`apply`](super::apply()).
 #[derive(Debug)]
 #[non_exhaustive]
@@ -24,6 +26,8 @@ pub enum Event<'a> {
     Unsynced(&'a Failure),
     /// A plan was carried out, completely or as far as possible.
     CarriedOut(&'a driver::Report),
+    /// The plan that is carried out next belongs to an upgrade with several hops. The text says which hop it is.
+    Hop(&'a str),
     /// Something happened between two plans.
     Run(RunNews),
     /// The run is over. The last plan was made from this observation.
@@ -54,6 +58,8 @@ pub struct Options<'a> {
     pub waits_for_api: bool,
     /// The function that is called for every event.
     pub events: Box<dyn FnMut(&Event<'_>) + Send + 'a>,
+    /// The cluster that is checked before each plan that begins an upgrade or one of its hops.
+    pub(super) cluster: Option<&'a Cluster>,
 }
 
 impl<'a> Options<'a> {
@@ -70,6 +76,7 @@ impl<'a> Options<'a> {
             interrupts: Self::no_interrupts(),
             waits_for_api: true,
             events: Box::new(events),
+            cluster: None,
         }
     }
 

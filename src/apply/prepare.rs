@@ -142,6 +142,7 @@ impl Prepared<'_> {
                 }
                 events(event);
             }),
+            cluster: Some(cluster),
             ..options
         };
         let report = super::apply(&cluster.spec, &cluster.lock, &connections.providers, options).await?;

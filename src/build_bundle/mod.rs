@@ -1,12 +1,14 @@
 //! Downloads or builds the programs and images that a cluster needs, and writes `bundle.lock`.
 
+mod earlier;
+
 use std::path::{Path, PathBuf};
 
 use fmp_bundle::{
     Manifest, Progress, Selection, Tools, Transfer,
     lock::{self, SourceKind},
 };
-use fmp_core::{bundle::Lock, host_program, role, spec::Spec};
+use fmp_core::{KubeVersion, bundle::Lock, host_program, role, spec::Spec};
 
 use crate::{Files, Result};
 
@@ -24,6 +26,8 @@ pub struct Options {
     pub update: bool,
     /// Whether to include what the cluster does not use.
     pub all: bool,
+    /// The version from which the bundle can upgrade a cluster. The default is that of an existing lock.
+    pub upgrade_from: Option<KubeVersion>,
 }
 
 /// What [`build_bundle`] reports while it works.
@@ -61,11 +65,20 @@ fn build(
     events: &(dyn Fn(Event) + Sync),
 ) -> miette::Result<Lock> {
     let (store, lock_path) = (files.open_store()?, files.lock_path());
-    let locked = if options.update { None } else { lock::read(&lock_path)? };
-    let manifest = select(files, options, spec, locked.as_ref(), |line| events(Event::Note(line)))?;
+    // `--update` also replaces a damaged lock.
+    let previous = lock::read(&lock_path).or_else(|error| if options.update { Ok(None) } else { Err(error) })?;
+    let locked = previous.as_ref().filter(|_| !options.update);
+    let description = bundle_description(files, options.manifest.as_deref(), spec)?;
+    let manifest = select(description.clone(), options, spec, locked, |line| events(Event::Note(line)))?;
     let progress = |progress| events(Event::Progress(progress));
     let transfers = |transfer| events(Event::Transfer(transfer));
-    let built = fmp_bundle::build_with(&store, &Tools::default(), &manifest, locked.as_ref(), &progress, &transfers)?;
+    let make = |manifest: &Manifest, locked: Option<&Lock>| {
+        fmp_bundle::build_with(&store, &Tools::default(), manifest, locked, &progress, &transfers)
+            .map_err(miette::Report::new)
+    };
+    let built = make(&manifest, locked)?;
+    let earlier = earlier::Builder { store: &store, description, options, make: &make, events };
+    let built = earlier.add_to(built, previous.as_ref())?;
     lock::write(&lock_path, &built)?;
     if manifest.outline().entry(host_program::NAME).is_some() && built.entry(host_program::NAME).is_none() {
         let line = "fmp-host is left out: it is neither installed with FMP, nor can cargo build it here. Clusters work without it";
@@ -76,13 +89,12 @@ fn build(
 
 /// Selects what to build, and reports what differs from the description.
 fn select(
-    files: &Files,
+    manifest: Manifest,
     options: &Options,
     spec: Option<&Spec>,
     locked: Option<&Lock>,
     note: impl Fn(String),
 ) -> miette::Result<Manifest> {
-    let manifest = bundle_description(files, options.manifest.as_deref(), spec)?;
     let selection = Selection { prefer: &options.prefer, without: &options.without, locked };
     let needed = |manifest: &Manifest| match spec {
         _ if options.all => None,

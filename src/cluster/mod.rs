@@ -24,9 +24,13 @@ use fmp_core::{
     manifest::Unread,
     observed::{Observation, Observed},
     spec::{Environment, Spec},
+    upgrade::{Hop, Route},
 };
 use fmp_exec::{Context, ExtraQuestions, Questions};
-use fmp_plan::Plan;
+use fmp_plan::{
+    Plan,
+    upgrade::{Goal, HopPlan},
+};
 use miette::miette;
 
 use crate::{
@@ -169,8 +173,23 @@ impl Cluster {
     /// # Errors
     /// The bundle lacks a program or an image that the cluster needs, or the cluster was opened without its manifests.
     pub fn plan(&self, observed: &Observation) -> Result<Plan> {
-        crate::plan_with(&self.spec, &self.lock, observed, &self.unread(observed)?)
-            .map_err(|cause| Error::no_plan(&cause))
+        Ok(self.plan_hop(observed)?.plan)
+    }
+
+    /// Like [`plan`](Self::plan), and also says to which hop of the [`route`](Self::route) the plan belongs.
+    pub(crate) fn plan_hop(&self, observed: &Observation) -> Result<HopPlan> {
+        let planned = Goal::new(&self.spec, &self.route()?, &self.unread(observed)?).plan(observed, &observed.details);
+        planned.map_err(|cause| Error::no_plan(&cause))
+    }
+
+    /// The hop whose versions the cluster has, or is getting.
+    pub(crate) fn present_hop(&self, observed: &Observation) -> Result<Hop> {
+        let planned = self.plan_hop(observed)?;
+        Ok(self.route()?.hops()[planned.hop.saturating_sub(planned.begins_hop.into())].clone())
+    }
+
+    pub(crate) fn route(&self) -> Result<Route> {
+        Route::new(&self.spec, &self.lock).map_err(|cause| Error::no_plan(&cause))
     }
 
     /// The file in which `fmp apply` records the events of its last run. `None` without a home directory.

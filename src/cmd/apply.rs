@@ -50,6 +50,9 @@ pub(crate) async fn run(cluster: &Cluster, args: &ApplyArgs) -> miette::Result<E
     if let Some(finding) = fmp_core::check::unmaintained_version(cluster.spec(), observed) {
         output::print_note(super::check::paragraph(&finding).trim_end());
     }
+    if let Some(itinerary) = fmp::upgrade::itinerary(cluster, observed)?.filter(|_| args.yes) {
+        output::print_note(&itinerary.to_string());
+    }
     // With `--yes` the plan is not shown, and these notes may say that the file is an old copy.
     let notes = plan.notes.iter().filter(|note| args.yes && note.about == "cluster.toml");
     notes.for_each(|note| output::print_note(&format!("{}: {}", note.about, note.what)));
@@ -79,6 +82,10 @@ async fn carry_out(cluster: &Cluster, prepared: Prepared<'_>, args: &ApplyArgs) 
             return Ok(Exit::Error);
         }
         Err(ApplyError::Unfit(unfit)) => return Ok(refuse_unfit_hosts(&unfit)),
+        Err(ApplyError::Upgrade(obstacles)) => {
+            output::print_note(&format!("{obstacles}\nthe run ends before the next plan; `fmp apply` continues there"));
+            return Ok(Exit::Blocked);
+        }
         other => other.map_err(fmp::Error::from)?,
     };
     let exit = print_result(&report, args);
@@ -159,6 +166,12 @@ fn print_event(
         Event::Run(RunNews::PlanningAgain) => {
             output::print_note("another run has changed the cluster since this plan was made; planning again");
         }
+        Event::Run(RunNews::HostsLost) => {
+            output::print_note(
+                "a host has stopped answering, or a command of another run does not end there; planning again",
+            );
+        }
+        Event::Hop(line) => output::print_note(line),
         Event::Run(RunNews::Unconfirmed) => output::print_note(
             "the plan has changed, and you have not confirmed the new one: nothing was changed; run `fmp apply` again",
         ),

@@ -40,7 +40,7 @@ fn build(files: &Files, args: BundleBuildArgs) -> miette::Result<Exit> {
     let mut options = build_bundle::Options::default();
     options.prefer = args.from.iter().map(|kind| kind.parse()).collect::<Result<_, _>>().into_diagnostic()?;
     (options.manifest, options.without) = (args.manifest, args.without);
-    (options.update, options.all) = (args.update, args.all);
+    (options.update, options.all, options.upgrade_from) = (args.update, args.all, args.upgrade_from);
     let transfers = Transfers::default();
     let built = fmp::build_bundle(files, spec.as_ref(), &options, &|event| match event {
         Event::Note(line) => output::print_note(&line),
@@ -50,7 +50,7 @@ fn build(files: &Files, args: BundleBuildArgs) -> miette::Result<Exit> {
     })?;
     output::print(&format!(
         "the bundle is complete: {} artifacts, listed in {}\n",
-        built.entries().len(),
+        built.all_entries().count(),
         files.lock_path().display()
     ));
     Ok(Exit::Success)
@@ -87,7 +87,7 @@ fn verify(files: &Files) -> miette::Result<Exit> {
     let lock = files.read_lock()?;
     let damages = files.open_store()?.verify(&lock);
     if damages.is_empty() {
-        output::print(&format!("all {} artifacts are complete and undamaged\n", lock.entries().len()));
+        output::print(&format!("all {} artifacts are complete and undamaged\n", lock.all_entries().count()));
         return Ok(Exit::Success);
     }
     for damage in &damages {
@@ -101,7 +101,7 @@ fn verify(files: &Files) -> miette::Result<Exit> {
 }
 
 fn list(files: &Files) -> miette::Result<Exit> {
-    for entry in files.read_lock()?.entries() {
+    for entry in files.read_lock()?.all_entries() {
         output::print(&format!(
             "{} {} {} {} bytes, from {}\n",
             entry.name, entry.version, entry.digest, entry.size, entry.source

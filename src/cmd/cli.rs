@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
-use fmp_core::NodeName;
+use fmp_core::{KubeVersion, NodeName};
 
 /// Deploys highly available Kubernetes clusters and keeps them as cluster.toml describes them.
 #[derive(Debug, Parser)]
@@ -465,6 +465,9 @@ pub(crate) struct BundleBuildArgs {
     /// Replace versions and content that bundle.lock has by those of the description
     #[arg(long)]
     pub(crate) update: bool,
+    /// Include the versions for an upgrade of a cluster whose oldest kubelet has this version [default: the version in bundle.lock]
+    #[arg(long, value_name = "VERSION")]
+    pub(crate) upgrade_from: Option<KubeVersion>,
     /// Include what this cluster does not use
     #[arg(long)]
     pub(crate) all: bool,

@@ -11,7 +11,7 @@ use fmp_core::{
     spec::{Environment, SettingsVersion, Spec},
 };
 use fmp_plan::{
-    Plan, codec,
+    Plan,
     plan::FORMATS,
     render::{self, TextContext},
 };
@@ -52,10 +52,16 @@ pub(crate) async fn run(cluster: &Cluster, args: &PlanArgs) -> miette::Result<Ex
             output::print_note(&note);
         }
     }
+    if let Some(itinerary) = fmp::upgrade::itinerary(cluster, &observed)? {
+        output::print_note(&itinerary.to_string());
+    }
     if args.observed.is_none()
         && let Some(obstacles) = fmp::upgrade::obstacles(cluster, &observed, &plan).await?
     {
         output::print_note(&obstacles.to_string());
+        if obstacles.stop_this_plan {
+            return Ok(Exit::Blocked);
+        }
     }
     Ok(plan.standing().into())
 }

@@ -8,7 +8,7 @@ mod obstacles;
 use std::{collections::BTreeMap, fmt, path::Path};
 
 use fmp_core::{
-    NodeName,
+    KubeVersion, NodeName,
     backup::{Backup, SNAPSHOT},
     observed::{Fact, Observation, Observed},
 };
@@ -138,7 +138,8 @@ async fn examine(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<Seen, 
             origins.insert(main.clone(), origin);
         }
     }
-    let obstacles = obstacles::find(&cluster.spec, &observed, &backup.description, &origins);
+    let mut obstacles = obstacles::find(&cluster.spec, &observed, &backup.description, &origins);
+    obstacles.extend(skipped_versions(cluster, &observed, backup.description.kubernetes)?);
     if !obstacles.is_empty() {
         return Ok(Err(Refusal::Obstacles(obstacles)));
     }
@@ -148,6 +149,22 @@ async fn examine(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<Seen, 
         None => EtcdOrigin::new(backup.description.files[SNAPSHOT]).into_diagnostic()?,
     };
     Ok(Ok(Seen { observed, origin }))
+}
+
+/// Refuses a backup from the middle of an upgrade if the mains would start it with a much later version. New mains don't show how far
+/// the upgrade had come, so they get the version in `cluster.toml`.
+fn skipped_versions(cluster: &Cluster, observed: &Observation, backup: KubeVersion) -> Result<Option<String>> {
+    let route = cluster.route()?;
+    if route.hops().len() == 1 {
+        return Ok(None);
+    }
+    let starts = cluster.present_hop(observed)?.control_plane;
+    Ok((starts.minor > backup.minor + 1).then(|| {
+        format!(
+            "the backup is of Kubernetes {backup}, and the mains would start {starts}; write {backup} into cluster.toml, run `fmp \
+             bundle build --update`, restore it on empty mains, and upgrade afterwards"
+        )
+    }))
 }
 
 /// Creates the machines of mains that do not exist, and switches on those that are off. Returns whether there were any.
@@ -173,11 +190,12 @@ async fn start_machines(cluster: &Cluster, connections: &Connections, observed: 
 async fn restore_hosts(
     cluster: &Cluster,
     connections: &Connections,
-    observed: &Observed,
+    observed: &Observation,
     (backup, origin): (&OpenBackup, EtcdOrigin),
     lease: &Lease,
 ) -> miette::Result<()> {
-    let etcdutl = cluster.lock.entry("etcdutl").ok_or_else(|| miette!("the bundle has no etcdutl"))?;
+    let hop = cluster.present_hop(observed)?;
+    let etcdutl = hop.lock.entry("etcdutl").ok_or_else(|| miette!("the bundle has no etcdutl"))?;
     let members = &backup.mains.members;
     let restore = Restore { folder: backup.folder(), trust: &backup.mains.trust, origin, members, etcdutl };
     let hosts = &connections.hosts;

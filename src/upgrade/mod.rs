@@ -1,18 +1,26 @@
-//! Checks, before the first step of an upgrade to another minor version of Kubernetes, that the upgrade can come to its end. There
-//! is no way back from an upgrade that stopped half-way.
+//! Checks, before an upgrade to another minor version of Kubernetes and before each of its hops, that the upgrade can come to its
+//! end. There is no way back from an upgrade that stopped half-way.
+
+mod itinerary;
+mod needs;
+mod workloads;
 
 use std::fmt;
 
-use fmp_core::{KubeVersion, Severity, check, observed::Observed, resource::Check};
+use fmp_core::{
+    KubeVersion, Severity, check,
+    observed::Observation,
+    resource::{CORDONED, Check},
+};
 use fmp_plan::{
-    Action, Plan,
-    action::Evict,
+    Plan,
     doctor::{self, Fix, Kind, Problem},
     safety,
     step::Budget,
 };
+pub use itinerary::{Itinerary, Leg, itinerary};
 
-use crate::{Cluster, Connections, Result, doctor::text_of_fix, observe::QuestionSet};
+use crate::{Cluster, Error, Result, doctor::text_of_fix, observe::QuestionSet};
 
 /// What would stop an upgrade half-way.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,6 +32,14 @@ pub struct Obstacles {
     pub lines: Vec<String>,
     /// Whether the plan begins the upgrade. Otherwise it has only other steps, and a later plan would begin the upgrade.
     pub stop_this_plan: bool,
+}
+
+impl Obstacles {
+    /// The obstacles of a cluster that could not be checked.
+    pub(crate) fn unknown(cluster: &Cluster, error: &Error) -> Self {
+        let lines = vec![format!("cluster: it can't be checked: {error}")];
+        Self { to: cluster.spec.kubernetes, lines, stop_this_plan: true }
+    }
 }
 
 impl fmt::Display for Obstacles {
@@ -38,26 +54,48 @@ impl fmt::Display for Obstacles {
 ///
 /// # Errors
 /// The cluster can't be observed.
-pub async fn obstacles(cluster: &Cluster, observed: &Observed, plan: &Plan) -> Result<Option<Obstacles>> {
-    if !safety::begins_minor_upgrade(&cluster.spec, observed) {
-        return Ok(None);
+pub async fn obstacles(cluster: &Cluster, observed: &Observation, plan: &Plan) -> Result<Option<Obstacles>> {
+    find_obstacles(cluster, observed, plan, &|line| cluster.note(line)).await
+}
+
+/// Whether `plan` begins an upgrade or one of its hops, or only comes before it. `None` if nothing begins: what has begun goes on.
+fn begins(cluster: &Cluster, observed: &Observation, plan: &Plan) -> Result<Option<bool>> {
+    if cluster.route()?.hops().len() == 1 {
+        let restarts_apiserver = plan.steps.iter().any(|step| matches!(step.watch, Some(Check::ApiReady { .. })));
+        // While no apiserver answers, the plan starts them in their present version.
+        let begins = observed.api.known().is_some() && safety::begins_minor_upgrade(&cluster.spec, observed);
+        return Ok(begins.then_some(restarts_apiserver));
     }
+    let planned = cluster.plan_hop(observed)?;
+    let mut nodes = observed.api.known().into_iter().flat_map(|api| api.nodes.values());
+    let is_draining = nodes.any(|node| node.labels.contains_key(CORDONED));
+    let restarts = plan.steps.iter().any(|step| step.action.starts().is_some());
+    Ok((planned.hop == 0 || (planned.begins_hop && !is_draining)).then_some(planned.begins_hop && restarts))
+}
+
+/// Like [`obstacles`], and gives the notes to `note`.
+pub(crate) async fn find_obstacles(
+    cluster: &Cluster,
+    observed: &Observation,
+    plan: &Plan,
+    note: &(dyn Fn(&str) + Sync),
+) -> Result<Option<Obstacles>> {
+    let Some(stop_this_plan) = begins(cluster, observed, plan)? else { return Ok(None) };
     let connections = cluster.connections()?;
+    let mut obstacles = needs::unmet(cluster, observed)?;
     let observed = cluster.observe(QuestionSet::Health).await?;
-    let problems = doctor::diagnose_in_detail(&cluster.spec, &observed, plan);
+    let mut problems = doctor::diagnose_in_detail(&cluster.spec, &observed, plan);
     // While fewer nodes are missing than may be away, the others are upgraded in turn. The missing ones follow when they are back.
     let unready = problems.iter().filter(|problem| problem.kind == Kind::NodeNotReady).count();
     let are_spared = plan.budgets.get(&Budget::Works).is_some_and(|most| unready < *most as usize);
-    let is_spared = |problem: &Problem| are_spared && problem.kind == Kind::NodeNotReady;
-    let stopping = problems.iter().filter(|problem| stops_upgrade(problem) && !is_spared(problem));
-    let mut obstacles: Vec<String> = stopping.map(describe).collect();
+    problems.retain(|problem| stops_upgrade(problem) && !(are_spared && problem.kind == Kind::NodeNotReady));
     let findings = check::all(&cluster.spec, &observed).into_iter();
     let unfit = findings.filter(|finding| finding.check == check::OF_VERSION && finding.severity == Severity::Error);
-    obstacles.extend(unfit.map(|finding| format!("{}: {}; {}", finding.subject, finding.message, finding.fix)));
+    problems.extend(unfit.map(|finding| Problem::of_finding(&finding, Kind::Settings, "the new version needs more")));
+    obstacles.extend(problems.iter().map(describe));
     if connections.world.is_none() {
-        obstacles.extend(pods_that_would_stay(cluster, connections, plan).await);
+        obstacles.extend(workloads::obstacles(cluster, connections, note).await);
     }
-    let stop_this_plan = plan.steps.iter().any(|step| matches!(step.watch, Some(Check::ApiReady { .. })));
     Ok((!obstacles.is_empty()).then_some(Obstacles { to: cluster.spec.kubernetes, lines: obstacles, stop_this_plan }))
 }
 
@@ -79,38 +117,3 @@ fn stops_upgrade(problem: &Problem) -> bool {
 fn describe(problem: &Problem) -> String {
     format!("{}: {}; {}", problem.subject, problem.what, text_of_fix(&problem.fix))
 }
-
-/// Returns the pods that would stay on nodes that the upgrade drains. Requests to removed APIs are only reported, since they do not
-/// stop the upgrade. Neither does a missing answer: a drain does not evict such pods, and a consent can still be written later.
-async fn pods_that_would_stay(cluster: &Cluster, connections: &Connections, plan: &Plan) -> Vec<String> {
-    let risks = match connections.hosts.upgrade_risks(cluster.spec.kubernetes).await {
-        Ok(risks) => risks,
-        Err(why) => {
-            cluster.note(&format!("it is not known which pods can be evicted: {why}"));
-            return Vec::new();
-        }
-    };
-    for (api, users) in &risks.removed_apis {
-        let users = users.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
-        cluster.note(&format!("Kubernetes {} has no {api} any more, but {users} used it", cluster.spec.kubernetes));
-    }
-    let drained = plan.steps.iter().filter_map(|step| match &step.action {
-        Action::DrainNode { node, evict: Evict::Replaceable } => Some(node),
-        _ => None,
-    });
-    let told = drained.filter_map(|node| {
-        let pods = risks.kept_pods.get(node.as_str())?;
-        let named: Vec<&str> = pods.iter().take(MAX_NAMED_PODS).map(String::as_str).collect();
-        let more = pods.len() - named.len();
-        let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-        Some(format!(
-            "{node}: an eviction would delete pods that no controller creates again, or their data in an emptyDir: {}{more}; save \
-             what you need, then agree in cluster.toml with `consent = [\"evict {node}\"]`",
-            named.join(", ")
-        ))
-    });
-    told.collect()
-}
-
-/// How many pods of a node are named.
-const MAX_NAMED_PODS: usize = 5;

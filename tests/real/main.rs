@@ -8,6 +8,7 @@
 
 mod apps;
 mod backup;
+mod bad_programs;
 mod bring_up;
 mod bucket;
 mod busy;
@@ -117,6 +118,7 @@ const CHECKS: &[Check] = &[
         run: upgrade::run_with_interruptions,
     },
     Check { name: "real_full_earlier_release", begin: Begin::Nothing, minutes: 120, run: earlier_release::run },
+    Check { name: "real_full_bad_programs", begin: Begin::InSync, minutes: 20, run: bad_programs::run },
     Check { name: "real_full_reboots", begin: Begin::InSync, minutes: 20, run: power::reboots },
     Check { name: "real_full_ingress", begin: Begin::InSync, minutes: 15, run: ingress::run },
     Check { name: "real_full_services", begin: Begin::InSync, minutes: 15, run: services::run },

@@ -1,12 +1,16 @@
 //! Tests the upgrade to the next minor version of Kubernetes while clients send requests: one edit of `cluster.toml` and one
-//! `fmp apply`. A second test kills the runs of the upgrade again and again.
+//! `fmp apply`. A second test kills the runs of the upgrade again and again. If the lab's lock has earlier versions, the
+//! upgrade begins at the oldest of them.
 
 use std::{
     path::{Path, PathBuf},
     time::Instant,
 };
 
-use fmp::{bundle::lock, core::KubeVersion};
+use fmp::{
+    bundle::lock,
+    core::{KubeVersion, upgrade::Route},
+};
 
 use crate::{
     clients,
@@ -58,17 +62,23 @@ pub(crate) fn with_version(text: &str, version: KubeVersion) -> String {
 /// Returns the path of a lock with the programs of the previous minor version, and this version. Everything else is as in the lab's
 /// lock, so that the upgrade changes only Kubernetes.
 pub(crate) fn earlier_lock(lab: &Lab) -> (PathBuf, KubeVersion) {
-    let path = built_path("FMP_EARLIER_LOCK", "earlier-kubernetes.lock");
     let read = |path: &Path| lock::read(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    let mut whole = read(&lock_path()).expect("the runner has checked that it is there");
+    let file = lab.path_of("earlier.lock");
+    if let Some(&oldest) = whole.earlier().keys().next() {
+        let spec = fmp::Files::from(lab.path_of("cluster.toml")).read_spec().expect("the lab's file is valid");
+        let route = Route::new(&spec, &whole).expect("the lock has all versions");
+        lock::write(&file, &route.hops()[0].lock).expect("the target directory can be written");
+        return (file, oldest);
+    }
+    let path = built_path("FMP_EARLIER_LOCK", "earlier-kubernetes.lock");
     let Some(earlier) = read(&path) else {
         panic!("there is no {}. This command writes it: {BUILD_EARLIER}", path.display())
     };
     let version = earlier.kubernetes().expect("the lock has Kubernetes");
     let is_previous = version.minor + 1 == kubernetes().minor;
     assert!(is_previous, "{} has Kubernetes {version}. This command writes it: {BUILD_EARLIER}", path.display());
-    let mut whole = read(&lock_path()).expect("the runner has checked that it is there");
     whole.merge(earlier);
-    let file = lab.path_of("earlier.lock");
     lock::write(&file, &whole).expect("the target directory can be written");
     (file, version)
 }

@@ -23,7 +23,10 @@ pub(super) struct Common<'a> {
     /// The profile that applies to these nodes.
     pub(super) profile: &'a Profile,
     pub(super) settings: &'a Settings,
+    /// The minor version of the control plane.
     pub(super) minor: &'static Minor,
+    /// The minor version of the kubelets. It is an earlier one during an upgrade.
+    pub(super) node_minor: &'static Minor,
     pub(super) programs: Programs,
     pub(super) images: Images,
     /// The objects of the user's manifests and of the platform.
@@ -68,14 +71,13 @@ impl<'a> Common<'a> {
     /// # Errors
     /// If FMP does not support the version of Kubernetes, or if the bundle lacks a program, an image or a package.
     pub(super) fn new(spec: &'a Spec, lock: &'a Lock) -> Result<Self, LowerError> {
-        let minor = minor::of(spec.kubernetes).ok_or(LowerError::Minor { wanted: spec.kubernetes })?;
-        minor::check(minor, spec.kubernetes, lock)?;
+        let (minor, node_minor) = minor::checked(spec, lock)?;
         let user_objects = components::user_objects(spec);
-        let (programs, images) = (Programs::read(spec, minor, lock)?, Images::read(spec, lock, &user_objects)?);
+        let (programs, images) = (Programs::read(spec, node_minor, lock)?, Images::read(spec, lock, &user_objects)?);
         let storage = ImageRegistry::read(spec, lock)?;
         let packages = PackageSources::read(spec, lock)?;
         let (profile, settings) = (&spec.profile, &spec.profile.settings);
-        Ok(Self { spec, lock, profile, settings, minor, programs, images, user_objects, storage, packages })
+        Ok(Self { spec, lock, profile, settings, minor, node_minor, programs, images, user_objects, storage, packages })
     }
 
     /// The common data for nodes whose profile is `profile`.

@@ -53,6 +53,12 @@ pub enum LowerError {
         /// The version of Kubernetes in `cluster.toml`.
         wanted: KubeVersion,
     },
+    /// The bundle has programs for an upgrade, but lacks those of a minor version on its route.
+    #[error("the bundle lacks programs of Kubernetes 1.{minor}, which the upgrade needs")]
+    Gap {
+        /// The minor version: 31 for Kubernetes 1.31.
+        minor: u16,
+    },
     /// The bundle contains an image from another archive of the platform than the one that `cluster.toml` names.
     #[error("the bundle's `{name}` is not the image in the archive {archive}")]
     Archive {
@@ -100,6 +106,7 @@ impl LowerError {
             Self::Archive { .. } => {
                 "name the archive as `platform` at the top of bundle.toml too, then `fmp bundle build`"
             }
+            Self::Gap { .. } => "run `fmp bundle build --upgrade-from VERSION` with the version of the oldest kubelet",
             Self::Minor { .. } => "write a version that docs/VERSIONS.md lists into cluster.toml",
             Self::Image { .. } => {
                 "write its whole name into bundle.toml, `registry.example.org/folder/name:tag`, then `fmp bundle build \

@@ -6,7 +6,7 @@
 use std::fmt;
 
 use super::error::LowerError;
-use crate::{KubeVersion, bundle::Lock, profile::KernelVersion};
+use crate::{KubeVersion, bundle::Lock, profile::KernelVersion, spec::Spec};
 
 /// The configuration that depends on the minor version of Kubernetes.
 #[derive(Debug, PartialEq, Eq)]
@@ -149,20 +149,29 @@ pub(super) fn pulls_by_transfer_service(minor: &Minor, lock: &Lock) -> bool {
     minor.number >= 30 && Release::in_lock(lock, "containerd") >= Some(Release(2, 1, 0))
 }
 
-/// Checks that the bundle's releases of etcd and containerd work. A program that the bundle lacks is reported
-/// elsewhere.
+/// Whether this release of etcd works with this version of Kubernetes.
+pub(crate) fn works_with_etcd(version: KubeVersion, etcd: &str) -> bool {
+    of(version).zip(Release::read(etcd)).is_some_and(|(minor, release)| minor.etcd.includes(release))
+}
+
+/// Returns the rows for the control plane and for the kubelets. Checks that the bundle's releases of etcd and containerd work with
+/// them. A program that the bundle lacks is reported elsewhere.
 ///
 /// # Errors
-/// If a release does not work with this version of Kubernetes.
-pub(super) fn check(minor: &Minor, wanted: KubeVersion, lock: &Lock) -> Result<(), LowerError> {
-    for (name, supported) in [("containerd", minor.containerd), ("etcd", minor.etcd)] {
+/// If FMP does not support a version of Kubernetes, or if a release does not work with it.
+pub(super) fn checked(spec: &Spec, lock: &Lock) -> Result<(&'static Minor, &'static Minor), LowerError> {
+    let row = |wanted| of(wanted).ok_or(LowerError::Minor { wanted });
+    let (control_plane, kubelets) = (row(spec.kubernetes)?, row(spec.kubelet_version())?);
+    let needs =
+        [("containerd", kubelets.containerd, spec.kubelet_version()), ("etcd", control_plane.etcd, spec.kubernetes)];
+    for (name, supported, wanted) in needs {
         let Some(entry) = lock.entry(name) else { continue };
         if !Release::read(&entry.version).is_some_and(|release| supported.includes(release)) {
             let (locked, needed) = (entry.version.clone(), supported.to_string());
             return Err(LowerError::Unfit { name: name.to_owned(), locked, needed, wanted });
         }
     }
-    Ok(())
+    Ok((control_plane, kubelets))
 }
 
 impl ReleaseRange {

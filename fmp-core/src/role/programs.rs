@@ -9,7 +9,7 @@ use super::{
     recipe::Recipe,
 };
 use crate::{
-    Digest, KubeVersion,
+    Digest,
     bundle::{Entry, Kind, Lock},
     host_program, renewal,
     resource::{Artifact, Authority, Image, Way},
@@ -66,34 +66,34 @@ impl Programs {
     pub(super) fn read(spec: &Spec, minor: &Minor, lock: &Lock) -> Result<Self, LowerError> {
         let mut artifacts = BTreeMap::new();
         for name in MAIN.into_iter().chain(NODE) {
-            artifacts.insert(name, artifact_in_store(name, binary(lock, name, spec.kubernetes)?));
+            artifacts.insert(name, artifact_in_store(name, binary(lock, name, spec)?));
         }
         for name in OPTIONAL {
             if lock.entry(name).is_some() || (name == "runc" && minor.has_bundled_runc) {
-                artifacts.insert(name, artifact_in_store(name, binary(lock, name, spec.kubernetes)?));
+                artifacts.insert(name, artifact_in_store(name, binary(lock, name, spec)?));
             }
         }
         match &spec.images {
             ImageSource::Bundle | ImageSource::Registry(_) => {}
             ImageSource::Storage => {
-                artifacts.insert(REGISTRY, artifact_in_store(REGISTRY, binary(lock, REGISTRY, spec.kubernetes)?));
+                artifacts.insert(REGISTRY, artifact_in_store(REGISTRY, binary(lock, REGISTRY, spec)?));
             }
         }
         if let Some(backups) = &spec.backup {
-            artifacts.insert(AGE, artifact_in_store(AGE, binary(lock, AGE, spec.kubernetes)?));
+            artifacts.insert(AGE, artifact_in_store(AGE, binary(lock, AGE, spec)?));
             let needed = if backups.storage.is_some() {
                 host_program::backup::STORING_SINCE
             } else {
                 host_program::backup::SINCE
             };
-            check_host_program(binary(lock, host_program::NAME, spec.kubernetes)?, needed)?;
+            check_host_program(binary(lock, host_program::NAME, spec)?, needed)?;
         }
         let cni = match spec.network.mode {
             NetworkMode::External => None,
             NetworkMode::Routed | NetworkMode::Flannel => {
-                artifacts.insert(FLANNELD, artifact_in_store(FLANNELD, binary(lock, FLANNELD, spec.kubernetes)?));
+                artifacts.insert(FLANNELD, artifact_in_store(FLANNELD, binary(lock, FLANNELD, spec)?));
                 let plugins: Vec<_> = (CNI.into_iter())
-                    .map(|name| Ok((name, binary(lock, name, spec.kubernetes)?)))
+                    .map(|name| Ok((name, binary(lock, name, spec)?)))
                     .collect::<Result<_, LowerError>>()?;
                 let directory = plugin_directory(&plugins);
                 for (name, entry) in plugins {
@@ -105,7 +105,7 @@ impl Programs {
         let can_renew = renewal::is_in_bundle(lock);
         let is_later = |first| spec.authorities(first).signer != first;
         if can_renew && Authority::FIRST.into_iter().any(is_later) {
-            check_host_program(binary(lock, host_program::NAME, spec.kubernetes)?, renewal::LATER_AUTHORITIES_SINCE)?;
+            check_host_program(binary(lock, host_program::NAME, spec)?, renewal::LATER_AUTHORITIES_SINCE)?;
         }
         Ok(Self { artifacts, pause: image(lock, PAUSE_IMAGE)?, cni, can_renew })
     }
@@ -147,9 +147,10 @@ impl Programs {
     }
 }
 
-fn binary<'a>(lock: &'a Lock, name: &str, wanted: KubeVersion) -> Result<&'a Entry, LowerError> {
+fn binary<'a>(lock: &'a Lock, name: &str, spec: &Spec) -> Result<&'a Entry, LowerError> {
     let missing = || LowerError::Missing { name: name.to_owned() };
     let entry = lock.entry(name).filter(|entry| entry.kind == Kind::Binary).ok_or_else(missing)?;
+    let wanted = if NODE.contains(&name) { spec.kubelet_version() } else { spec.kubernetes };
     if KUBERNETES.contains(&name) && entry.version.parse() != Ok(wanted) {
         return Err(LowerError::Version { name: name.to_owned(), locked: entry.version.clone(), wanted });
     }

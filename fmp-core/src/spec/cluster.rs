@@ -118,8 +118,8 @@ const CLUSTER: Table = Table {
             change: Change::Rolling(
                 "Kubernetes restarts; a node's pods move elsewhere before its kubelet gets another minor version",
             ),
-            about: "The version of Kubernetes on every node, with all three numbers. To upgrade, write the next \
-                    minor version; minors can't be skipped, and there is no way back to an older one.",
+            about: "The version of Kubernetes on every node, with all three numbers. To [upgrade](UPGRADES.md), write \
+                    a later one. There is no way back to an older one.",
         },
         Key {
             name: "profile",

@@ -42,7 +42,8 @@ const CONSENTS: &[Word] = &[
     Word { word: "destroyed NODE", about: "its machine is gone for good, and its data with it" },
     Word {
         word: "evict NODE",
-        about: "pods that no controller creates again are deleted, and so is the data in `emptyDir` volumes",
+        about: "pods that no controller creates again are deleted, and so is the data in `emptyDir` volumes. \
+                `evict *` allows this on all nodes",
     },
     Word {
         word: "lose-changes NAME",
@@ -90,6 +91,7 @@ fn problem(consent: &Spanned<String>, nodes: &[&str]) -> Option<Problem> {
             let known = CONSENTS.iter().map(|known| format!("`{}`: {}", known.word, known.about)).collect::<Vec<_>>();
             bad(format!("`{text}` is not a consent"), closest(word, words()), known.join("; "))
         }
+        "evict" if subject == "*" => None,
         _ if nodes.contains(&subject) => None,
         _ => {
             let help = format!("write `{word} NODE` with a node of this file, or remove it: {}", nodes.join(", "));

@@ -20,6 +20,7 @@ use super::{
     groups::{self, RawGroups},
     images::{self, ImageSource},
     key::Table,
+    maintenance::{self, RawMaintenance},
     manifests,
     network::{self, RawNetwork},
     node_checks,
@@ -51,6 +52,7 @@ pub(super) const SECTIONS: &[&[Table]] = &[
     components::TABLES,
     storage::TABLES,
     backup::TABLES,
+    maintenance::TABLES,
     rotation::TABLES,
     packages::TABLES,
     proxy::TABLES,
@@ -75,6 +77,7 @@ pub(super) struct Raw {
     packages: Option<Packages>,
     proxy: Option<Proxy>,
     backup: Option<Backups>,
+    maintenance: RawMaintenance,
     keys: Option<Keys>,
     pub(super) nodes: BTreeMap<NodeName, RawNode>,
     groups: RawGroups,
@@ -113,6 +116,7 @@ pub(super) fn decode(sink: &Sink, table: &Spanned<DeTable<'_>>) -> Raw {
         packages: packages::decode(&root.section("packages")),
         proxy: proxy::decode(&root.section("proxy")),
         backup: backup::decode(&root.section("backup")),
+        maintenance: RawMaintenance::decode(&root.section("maintenance")),
         keys: rotation::decode(&root.section("keys")),
         nodes,
         groups: groups::decode(&root.section("groups"), &root.section("kubelet")),
@@ -154,6 +158,7 @@ pub(super) fn resolve(sink: &Sink, raw: Raw, profiles: &Profiles, beside: &Besid
         platform::check_objects(sink, wanted, platform, &raw.components.manifests, manifests);
     }
     let network = network::resolve(sink, &raw.network, &raw.nodes);
+    let maintenance = raw.maintenance.resolve(sink, raw.workers());
     let groups = raw.groups;
     let resolved = |nodes: BTreeMap<NodeName, RawNode>| -> Option<_> {
         nodes.into_iter().map(|(name, node)| Some((name, node.resolved(&groups)?))).collect()
@@ -161,6 +166,8 @@ pub(super) fn resolve(sink: &Sink, raw: Raw, profiles: &Profiles, beside: &Besid
     let mut spec = Spec {
         name: raw.name?.into_inner(),
         kubernetes: raw.kubernetes?.into_inner(),
+        earlier_kubelets: None,
+        maintenance,
         profile: profile?,
         environment: environment?,
         machines: machines?,
@@ -197,6 +204,9 @@ fn digest(spec: &Spec) -> Digest {
     let Spec {
         name,
         kubernetes,
+        // All hops of an upgrade have the digest of `cluster.toml`.
+        earlier_kubelets: _,
+        maintenance,
         profile,
         environment,
         machines,
@@ -235,6 +245,7 @@ fn digest(spec: &Spec) -> Digest {
     apiserver.write_for_digest(&mut text);
     proxy.iter().for_each(|proxy| proxy.write_for_digest(&mut text));
     backup.iter().for_each(|backup| backup.write_for_digest(&mut text));
+    maintenance.write_for_digest(&mut text);
     keys.write_for_digest(&mut text);
     nodes.iter().for_each(|(name, node)| node.write_for_digest(name, &mut text));
     for (name, node) in retired {

@@ -14,6 +14,7 @@ mod cluster;
 mod components;
 mod consents;
 mod decode;
+mod earlier;
 mod entrances;
 mod file;
 mod forms;
@@ -25,6 +26,7 @@ pub mod keys;
 mod kubelet;
 mod kubelet_fields;
 mod kubelet_values;
+mod maintenance;
 mod manifests;
 mod network;
 mod node_checks;
@@ -57,6 +59,7 @@ pub use self::{
     cluster::{Environment, SettingsVersion},
     components::*,
     images::{IMAGES_PORT, ImageSource, Mirror},
+    maintenance::Maintenance,
     manifests::Bundled,
     network::{Network, NetworkMode},
     nodes::{Node, SshOptions, SshTarget},
@@ -239,8 +242,12 @@ fn lines_of(text: &str, error: &toml::de::Error) -> Range<usize> {
 pub struct Spec {
     /// The cluster's name, which is a DNS label. Contexts in kubeconfigs contain it.
     pub name: String,
-    /// The version of Kubernetes on all nodes.
+    /// The version of Kubernetes.
     pub kubernetes: KubeVersion,
+    /// The version of the kubelets if it is an earlier one. Only the hops of an [upgrade](crate::upgrade) set it.
+    pub earlier_kubelets: Option<KubeVersion>,
+    /// How FMP takes nodes out of service.
+    pub maintenance: Maintenance,
     /// The requirements for hosts, and the settings of programs on the hosts.
     pub profile: Profile,
     /// Where the machines of the cluster come from.

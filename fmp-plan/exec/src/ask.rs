@@ -7,10 +7,11 @@ use fmp_core::{
     graph::Desired,
     resource::{KeyKind, PackageSource, Resource, Scope, Way, programs},
     role::{
-        self,
+        self, LowerError,
         paths::{ENCRYPTION_KEYS, UNITS_OF_OPTIONAL_SECTIONS, start_record, unit::APISERVER},
     },
     spec::{Role, Spec},
+    upgrade::Route,
 };
 
 use crate::{
@@ -64,6 +65,39 @@ pub fn questions(spec: &Spec, desired: &Desired) -> Questions {
         }
     }
     questions
+}
+
+/// Returns the questions for all hops of a route, since only their answers show which hop comes next.
+///
+/// # Errors
+/// The bundle lacks a program or an image that a hop needs.
+pub fn questions_on_route(spec: &Spec, route: &Route) -> Result<Questions, LowerError> {
+    let mut all: Option<Questions> = None;
+    for hop in route.hops().iter().rev() {
+        let spec = hop.spec(spec);
+        let more = questions(&spec, &role::questions_graph(&spec, &hop.lock)?);
+        let Some(all) = &mut all else {
+            all = Some(more);
+            continue;
+        };
+        all.kinds.extend(more.kinds);
+        all.hosts.values_mut().zip(more.hosts.into_values()).for_each(|(host, more)| add_hop(host, more));
+    }
+    Ok(all.unwrap_or_default())
+}
+
+/// Adds the questions that differ between versions. If hops want different texts in one file, the host always returns the text.
+fn add_hop(host: &mut HostQuestions, more: HostQuestions) {
+    for (path, digest) in more.files {
+        if *host.files.entry(path.clone()).or_insert(digest) != digest {
+            host.ask_for_text(path);
+        }
+    }
+    host.programs.extend(more.programs);
+    host.certificates.extend(more.certificates);
+    host.keys.extend(more.keys);
+    host.units.extend(more.units);
+    host.packages.extend(more.packages);
 }
 
 /// The paths of the files that show which keys the programs of a main use, and since when. FMP asks for them only if

@@ -140,7 +140,10 @@ impl Holdup {
     pub fn remedy(self, node: &str) -> String {
         match self {
             Self::LocalData | Self::Unmanaged => {
-                format!("save their data, then allow the eviction in cluster.toml with `consent = [\"evict {node}\"]`")
+                format!(
+                    "save their data, then allow the eviction in cluster.toml with `consent = [\"evict {node}\"]`, \
+                 or on all nodes with `\"evict *\"`"
+                )
             }
             Self::Budget => "run more replicas or relax the budget, then run `fmp apply` again".to_owned(),
             Self::Slow => "run `fmp apply` again when they have terminated".to_owned(),

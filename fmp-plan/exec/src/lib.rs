@@ -5,6 +5,7 @@
 
 pub mod absence;
 pub mod ask;
+pub mod canary;
 pub mod critical;
 pub mod event;
 pub mod executor;

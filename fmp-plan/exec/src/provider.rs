@@ -23,6 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     Failure,
+    canary::NodeCheck,
     lease::{Answer, Glance, LeaseRecord},
     run::earlier::Fenced,
 };
@@ -68,6 +69,16 @@ pub trait Provider: Send + Sync {
     /// # Errors
     /// Fails if `check` did not hold within the provider's own time limit. The failure contains the last state.
     fn watch<'a>(&'a self, cx: &'a Context, check: &'a Check) -> Task<'a, Result<Watched, Failure>>;
+
+    /// Waits until a node has shown that its new programs work. By default every node passes.
+    ///
+    /// # Errors
+    /// Fails if the node does not show it within the provider's own time limit. No further node is changed then. The
+    /// provider also cordons the node, as [`Action::CordonNode`](fmp_plan::Action::CordonNode) does. So it counts as away, and a later
+    /// run checks it again first.
+    fn check_node<'a>(&'a self, _cx: &'a Context, _check: &'a NodeCheck) -> Task<'a, Result<(), Failure>> {
+        Box::pin(async { Ok(()) })
+    }
 
     /// Returns the store for the lease on a main, if this provider can reach this main. The lease prevents two runs at the
     /// same time.

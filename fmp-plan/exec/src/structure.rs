@@ -14,7 +14,7 @@ use fmp_plan::{
 };
 use petgraph::{Graph, algo::kosaraju_scc, graph::NodeIndex};
 
-use crate::{ActionKind, judge};
+use crate::{ActionKind, StepAt, canary::Canary, judge};
 
 /// The reason why a plan is invalid. Plans made by FMP are always valid.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
@@ -90,6 +90,8 @@ pub(crate) struct UnitInfo {
     /// The position of the unit's budget in [`Structure::slots`].
     pub(crate) budget: u32,
     pub(crate) steps: Vec<u32>,
+    /// Whether the unit takes a node away, and this node is checked if it is the first.
+    pub(crate) has_check: bool,
 }
 
 impl Structure {
@@ -101,7 +103,7 @@ impl Structure {
         check_order(&plan.steps)?;
         let edges = edges(&plan.steps)?;
         let slots: Vec<(Budget, u32)> = plan.budgets.iter().map(|(budget, slots)| (*budget, *slots)).collect();
-        let units = units(&plan.steps, &slots)?;
+        let units = units(&plan.steps, &slots, &Canary::new(plan))?;
         let hosts = hosts(&plan.steps);
         let mut steps: Vec<StepInfo> = plan.steps.iter().map(|step| step_info(step, &hosts)).collect();
         for (unit, info) in (0..).zip(&units) {
@@ -193,7 +195,7 @@ fn edges(steps: &[Step]) -> Result<Vec<(u32, u32)>, PlanError> {
     Ok(edges)
 }
 
-fn units(steps: &[Step], slots: &[(Budget, u32)]) -> Result<Vec<UnitInfo>, PlanError> {
+fn units(steps: &[Step], slots: &[(Budget, u32)], canary: &Canary) -> Result<Vec<UnitInfo>, PlanError> {
     let mut units: BTreeMap<&Disruption, Vec<u32>> = BTreeMap::new();
     for (at, step) in (0..).zip(steps) {
         if let Some(unit) = &step.unit {
@@ -204,7 +206,8 @@ fn units(steps: &[Step], slots: &[(Budget, u32)]) -> Result<Vec<UnitInfo>, PlanE
         let granted = slots.iter().position(|(budget, slots)| *budget == name.budget && *slots > 0);
         let step = || steps[members[0] as usize].id.clone();
         let budget = to_u32(granted.ok_or_else(|| PlanError::NoBudget { step: step(), budget: name.budget })?);
-        Ok(UnitInfo { name: name.clone(), budget, steps: members })
+        let has_check = name.budget == Budget::Works && members.iter().any(|at| canary.after(StepAt(*at)).is_some());
+        Ok(UnitInfo { name: name.clone(), budget, steps: members, has_check })
     };
     units.into_iter().map(info).collect()
 }

@@ -2,7 +2,7 @@
 //!
 //! Usage: `cargo run -p fmp-sim --example soak -- [KIND] SECONDS [FIRST_SEED [HOW_MANY]]`. KIND is `all`, `installs` (only
 //! installations of three mains and four work nodes, each with at least one fault), `day-two`, `upkeep`, `data-loss`,
-//! `rotation` or `minors`.
+//! `rotation`, `minors` or `route`.
 #![expect(clippy::disallowed_methods, clippy::print_stdout, reason = "a program that takes the time and tells")]
 
 use std::{
@@ -48,6 +48,7 @@ enum SeedKind {
     DataLoss,
     Rotation,
     Minors,
+    Route,
 }
 
 /// Whether a seed installs three mains and four work nodes on machines without a cluster. Every seed has at least one fault.
@@ -66,8 +67,9 @@ fn main() {
         Some("data-loss") => SeedKind::DataLoss,
         Some("rotation") => SeedKind::Rotation,
         Some("minors") => SeedKind::Minors,
+        Some("route") => SeedKind::Route,
         Some(other) => {
-            println!("`{other}` is none of all, installs, day-two, upkeep, data-loss, rotation, minors");
+            println!("`{other}` is none of all, installs, day-two, upkeep, data-loss, rotation, minors, route");
             process::exit(2);
         }
     };
@@ -94,6 +96,7 @@ fn main() {
                         SeedKind::DataLoss => Deck::DataLoss,
                         SeedKind::Rotation => Deck::Rotation,
                         SeedKind::Minors => Deck::Minors,
+                        SeedKind::Route => Deck::Route,
                     };
                     let report = scenario::run_of(deck, &mut catalog, seed).expect("every seed is a scenario");
                     add_report(&mut sum.lock().unwrap_or_else(PoisonError::into_inner), report);

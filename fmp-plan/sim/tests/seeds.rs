@@ -35,6 +35,9 @@ const ROTATION_SEEDS: u64 = 100;
 /// How many seeds each test run plays with any version of Kubernetes.
 const MINORS_SEEDS: u64 = 40;
 
+/// How many seeds each test run plays with an upgrade from Kubernetes 1.29 to the newest version.
+const ROUTE_SEEDS: u64 = 6;
+
 /// Seeds of the first deck that once violated an invariant. They stay in this list after the cause was fixed:
 ///
 /// - 117: The API had already given up a node that was cut off, but the node's own pods continued. A restart there takes
@@ -130,6 +133,11 @@ fn no_rotation_of_a_key_loses_data_or_etcds_quorum() {
 #[test]
 fn no_seed_with_any_version_of_kubernetes_violates_an_invariant() {
     check(Deck::Minors, MINORS_SEEDS);
+}
+
+#[test]
+fn no_fault_on_the_route_to_the_newest_version_breaks_an_invariant() {
+    check(Deck::Route, ROUTE_SEEDS);
 }
 
 /// Plays the first seed of each kind without faults, and checks which steps are done.

@@ -43,6 +43,7 @@ pub(crate) use earlier::note_about_earlier_values;
 use etcd::removal_obstacle;
 pub(crate) use etcd::{Joining, member_facts, notes::ETCD_NOTE};
 use objects::known_api;
+pub(crate) use objects::release_waiting_nodes;
 pub(crate) use package::Installing;
 use trust::was_read;
 pub(crate) use trust::{Holders, TrustMap};

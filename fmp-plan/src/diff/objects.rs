@@ -7,7 +7,8 @@ use fmp_core::{
     observed::{Api, Fact, NodeSeen, ObjectSeen, Observed},
     platform::is_installation,
     resource::{
-        CORDONED, MAIN_TAINT, NodeObject, OS_LABEL, Object, ResourceId, label_of_taint, removal_of_taint, taint_place,
+        CORDONED, EMPTYING, MAIN_TAINT, NodeObject, OS_LABEL, Object, ResourceId, label_of_taint, removal_of_taint,
+        taint_place,
     },
     role::paths::{INVENTORY, key},
     tree::Tree,
@@ -65,6 +66,26 @@ pub(super) fn uncordon_forgotten_nodes(sides: Sides<'_>, deltas: &mut [Delta]) {
         let kubelet = find(&key::unit("kubelet.service")).and_then(|kubelet| deltas[kubelet.index()].work());
         if !matches!(kubelet.map(|work| &work.task), Some(Task::Unit { pods: Pods::Leave(_), .. })) {
             add_uncordon_step(&node, &mut deltas[object.index()]);
+        }
+    }
+}
+
+/// Uncordons nodes whose drain was not finished and can't go on with this plan. Nothing else was changed on them, so they can take
+/// pods while they wait. `free` returns the nodes whose kubelets are not blocked.
+pub(crate) fn release_waiting_nodes(
+    sides: Sides<'_>,
+    deltas: &mut [Delta],
+    free: impl Fn(&[Delta]) -> BTreeSet<NodeName>,
+) {
+    let Fact::Known(api) = &sides.observed.api else { return };
+    let is_emptying = |node: &&NodeName| {
+        api.nodes.get(node.as_str()).is_some_and(|seen| seen.labels.get(CORDONED).is_some_and(|it| it == EMPTYING))
+    };
+    let emptying: Vec<&NodeName> = sides.spec.nodes.keys().filter(is_emptying).collect();
+    let free = if emptying.is_empty() { BTreeSet::new() } else { free(deltas) };
+    for node in emptying.into_iter().filter(|node| !free.contains(*node)) {
+        if let Some(object) = sides.desired.find(&ResourceId::node(node, key::NODE_OBJECT)) {
+            add_uncordon_step(node, &mut deltas[object.index()]);
         }
     }
 }

@@ -136,7 +136,7 @@ pub(super) fn evict(sides: Sides<'_>, node: &NodeName, delta: &mut Delta) {
 fn is_of_another_minor(sides: Sides<'_>, node: &NodeName) -> bool {
     let unit = sides.observed.host(node).and_then(|host| host.units.get("kubelet.service")?.known());
     let runs = unit.and_then(|unit| unit.stamp.as_ref()?.version_of("kubelet"));
-    runs.is_some_and(|runs| runs.minor != sides.spec.kubernetes.minor)
+    runs.is_some_and(|runs| runs.minor != sides.spec.kubelet_version().minor)
 }
 
 /// Returns whether the kubelet's new configuration leaves less room to pods than the present one.

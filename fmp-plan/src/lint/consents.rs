@@ -46,7 +46,9 @@ pub(super) fn check(plan: &Plan, findings: &mut Findings) {
 /// Returns the consent that `step` needs, if it needs one.
 fn consent_of_step(plan: &Plan, step: &Step) -> Option<String> {
     match &step.action {
-        Action::DrainNode { node, evict: Evict::All } => Some(format!("evict {node}")),
+        Action::DrainNode { node, evict: Evict::All } => {
+            (!plan.consents.contains("evict *")).then(|| format!("evict {node}"))
+        }
         Action::DeleteObject { key, .. } if may_delete_data(key) => Some(format!("delete {key}")),
         Action::DeleteObject { key, .. } => {
             let component = COMPONENTS.iter().find(|(object, _)| object == key);

@@ -11,6 +11,7 @@
 mod authorities;
 mod birth;
 mod disk;
+mod etcd_release;
 mod foreign;
 mod keys;
 mod lasting;
@@ -36,10 +37,12 @@ pub(crate) use birth::{Birth, birth, is_end_agreed, number_of_etcd, signs as sig
 pub use birth::{Sign, permit_birth};
 pub use disk::Refused as DiskRefused;
 pub(crate) use disk::disk_refused;
+pub(crate) use etcd_release::{EtcdObstacle, EtcdReleases, release_numbers};
 pub(crate) use foreign::foreign;
 pub(crate) use keys::{KeyObstacle, KeyVerdict, facts_about_keys, judge_keys, needed_by_secrets, running_keys};
 pub(crate) use lasting::judge as judge_settings;
-pub(crate) use nodes::{Nodes, evictable, eviction_agreed, max_unavailable};
+pub use nodes::evictable;
+pub(crate) use nodes::{Nodes, eviction_agreed, max_unavailable};
 pub(crate) use quorum::owner;
 pub(crate) use skew::{Versions, versions_used};
 pub use skew::{begins_minor_upgrade, broken_skew};

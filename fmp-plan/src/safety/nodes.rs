@@ -15,26 +15,26 @@ use fmp_core::{
 use super::verdict::{Ground, Unseen};
 use crate::action::{Action, Evict};
 
-/// The number of nodes that may be away at the same time: a tenth of the work nodes, but at least one.
+/// The number of nodes that may be away at the same time. The default is a tenth of the work nodes, but at least one.
 pub(crate) fn max_unavailable(spec: &Spec) -> usize {
-    (spec.workers().count() / 10).max(1)
+    spec.maintenance.max_unavailable.map_or_else(|| (spec.workers().count() / 10).max(1), usize::from)
 }
 
 /// Which pods FMP may evict from `node`.
-pub(crate) fn evictable(spec: &Spec, node: &NodeName) -> Evict {
-    if spec.consents.contains(&eviction_consent(node)) { Evict::All } else { Evict::Replaceable }
+pub fn evictable(spec: &Spec, node: &NodeName) -> Evict {
+    if eviction_consent(spec, node).is_some() { Evict::All } else { Evict::Replaceable }
 }
 
-/// The consent to lose pods that no controller creates again, and the data that pods keep on `node`.
-fn eviction_consent(node: &NodeName) -> String {
-    format!("evict {node}")
+/// The consent in `spec` to lose pods that no controller creates again, and the data that pods keep on `node`.
+fn eviction_consent<'a>(spec: &'a Spec, node: &NodeName) -> Option<&'a String> {
+    spec.consents.get(&format!("evict {node}")).or_else(|| spec.consents.get("evict *"))
 }
 
 /// The consent that `action` uses if it drains a node of all pods. Without this consent the drain would evict fewer
 /// pods.
-pub(crate) fn eviction_agreed(action: &Action) -> Option<String> {
+pub(crate) fn eviction_agreed(spec: &Spec, action: &Action) -> Option<String> {
     let Action::DrainNode { node, evict: Evict::All } = action else { return None };
-    Some(eviction_consent(node))
+    eviction_consent(spec, node).cloned()
 }
 
 /// The nodes that are away now.
@@ -154,6 +154,17 @@ mod tests {
         assert_eq!(reason_to_wait(&lab_with_unready_nodes(20, &["work-2"]), &["work-1"]), None);
         assert!(reason_to_wait(&lab_with_unready_nodes(20, &["work-2", "work-3"]), &["work-1"]).is_some());
         assert!(reason_to_wait(&lab_with_unready_nodes(20, &["work-2"]), &["work-1", "work-4"]).is_some());
+    }
+
+    #[test]
+    fn one_consent_allows_the_eviction_of_all_pods_on_all_nodes() {
+        let mut lab = Lab::settled_at("1.28.15", 3, 2);
+        lab.want("1.29.15");
+        lab.agree("evict *");
+        let plan = lab.plan();
+        let drains =
+            plan.steps.iter().filter(|step| matches!(step.action, Action::DrainNode { evict: Evict::All, .. }));
+        assert_eq!((drains.count(), Vec::from_iter(&plan.consents)), (5, vec![&"evict *".to_owned()]));
     }
 
     #[test]

@@ -134,7 +134,12 @@ type OutdatedParts = BTreeMap<PartOnNode, (u16, KubeVersion)>;
 /// The versions of all parts that were seen, compared with the wanted version.
 #[derive(Debug, Clone)]
 pub(crate) struct Versions {
+    /// The wanted version of the control plane.
     wanted: KubeVersion,
+    /// The wanted version of kubelets and proxies.
+    wanted_on_nodes: KubeVersion,
+    /// Whether an apiserver answers.
+    has_api: bool,
     /// The nodes under `[nodes]` in `cluster.toml`. The policy also compares parts on other nodes, but the wanted
     /// version is never refused because of them.
     wanted_nodes: BTreeSet<String>,
@@ -154,8 +159,8 @@ impl Versions {
         let mut seen = BTreeMap::new();
         for (node, is) in spec.nodes.iter().filter(|(_, is)| is.role.is_of_kubernetes()) {
             for rule in RULES.iter().filter(|rule| is.role == Role::Main || rule.part.is_on_work_nodes()) {
-                let as_wanted =
-                    |host: &Host| has_wanted_unit_file(desired, node, rule, host).then_some(spec.kubernetes);
+                let wanted = if rule.part.is_on_work_nodes() { spec.kubelet_version() } else { spec.kubernetes };
+                let as_wanted = |host: &Host| has_wanted_unit_file(desired, node, rule, host).then_some(wanted);
                 let fact = match observed.hosts.get(node) {
                     Some(Fact::Known(host)) => version_of_unit(host, rule, || as_wanted(host)),
                     Some(Fact::Absent) => Fact::Absent,
@@ -186,6 +191,8 @@ impl Versions {
         let wanted_nodes = spec.nodes.keys().map(ToString::to_string).collect();
         let mut versions = Self {
             wanted: spec.kubernetes,
+            wanted_on_nodes: spec.kubelet_version(),
+            has_api: observed.api.known().is_some(),
             wanted_nodes,
             seen,
             changes: false,
@@ -193,7 +200,8 @@ impl Versions {
             too_old: None,
             etcd_obstacle: etcd_obstacle(spec, observed),
         };
-        let changes = versions.known_parts().any(|(_, seen)| seen.version.minor != spec.kubernetes.minor);
+        let changes =
+            versions.known_parts().any(|((part, _), seen)| seen.version.minor != versions.wanted_minor(*part));
         let kubelets = versions.parts_on_wanted_nodes().filter(|((part, _), _)| *part == Part::Kubelet);
         let newest_kubelet = kubelets.map(|(_, seen)| seen.version).max();
         (versions.changes, versions.newest_kubelet) = (changes, newest_kubelet);
@@ -204,6 +212,30 @@ impl Versions {
     /// Whether any part has another minor version than the wanted one.
     pub(crate) const fn changes(&self) -> bool {
         self.changes
+    }
+
+    /// Whether a part of the control plane has another minor version than the wanted one.
+    pub(super) fn control_plane_changes(&self) -> bool {
+        self.known_parts().any(|((part, _), seen)| !part.is_on_work_nodes() && seen.version.minor != self.wanted.minor)
+    }
+
+    /// The state that etcd has to reach before an upgrade begins.
+    pub(super) fn etcd_obstacle(&self) -> Option<&str> {
+        self.etcd_obstacle.as_deref()
+    }
+
+    const fn wanted_minor(&self, part: Part) -> u16 {
+        if part.is_on_work_nodes() { self.wanted_on_nodes.minor } else { self.wanted.minor }
+    }
+
+    /// Returns a condition to wait for if an upgrade would begin while no apiserver answers. Nobody could save etcd's state or check
+    /// the cluster first. So the apiservers start in their present version, and the upgrade begins with a later plan.
+    pub(crate) fn waits_for_api(&self) -> Option<String> {
+        let apiservers = self.versions_of(Part::Apiserver).filter_map(|(_, fact)| fact.known());
+        let present = apiservers.map(|seen| seen.version).max().filter(|newest| newest.minor < self.wanted.minor);
+        present
+            .filter(|_| !self.has_api)
+            .map(|present| format!("an apiserver answers in its present version, {present}"))
     }
 
     /// Whether the upgrade to another minor version has not begun: apiservers run, and none of them has the wanted minor
@@ -221,8 +253,10 @@ impl Versions {
         let counts = |((part, _), seen): &(&PartOnNode, &PartVersion)| {
             seen.runs || part.rule().apiservers == ApiserverChoice::AnyMain
         };
-        let newer =
-            self.parts_on_wanted_nodes().filter(counts).find(|(_, seen)| seen.version.minor > self.wanted.minor);
+        let newer = self
+            .parts_on_wanted_nodes()
+            .filter(counts)
+            .find(|((part, _), seen)| seen.version.minor > self.wanted_minor(*part));
         if let Some((at, seen)) = newer {
             let minor = seen.version.minor;
             return Some(refusal(format!(
@@ -270,8 +304,13 @@ impl Versions {
     pub(crate) fn blocked(&self, node: &NodeName, unit: &str, is_raised: impl Fn(&NodeName) -> bool) -> Option<String> {
         let part = Part::of_unit(unit).filter(|_| self.changes)?;
         let current = self.seen.get(&(part, node.to_string())).and_then(Fact::known);
-        if current.is_some_and(|current| current.runs && current.version.minor == self.wanted.minor) {
+        let as_wanted = current.filter(|current| current.version.minor == self.wanted_minor(part));
+        if as_wanted.is_some_and(|current| current.runs) {
             return None;
+        }
+        if let Some(until) = self.waits_for_api() {
+            let keeps_version = as_wanted.is_some() || (part == Part::Apiserver && current.is_some());
+            return (!keeps_version).then_some(until);
         }
         match part {
             Part::Apiserver => self.apiserver_blocked(node),
@@ -285,8 +324,9 @@ impl Versions {
             Part::Kubelet | Part::Proxy => {
                 let is_raised = |name: &str| name.parse().is_ok_and(|node| is_raised(&node));
                 let mut unraised_apiservers = self.versions_of(Part::Apiserver).filter(|(name, _)| !is_raised(name));
-                unraised_apiservers
-                    .find_map(|(name, fact)| self.reason_to_wait_for(Part::Apiserver, name, fact, self.wanted.minor))
+                unraised_apiservers.find_map(|(name, fact)| {
+                    self.reason_to_wait_for(Part::Apiserver, name, fact, self.wanted_minor(part))
+                })
             }
         }
     }

@@ -15,6 +15,7 @@ mod tests;
 mod tokens;
 mod trust;
 pub(crate) mod upgrade;
+mod webhooks;
 mod workloads;
 
 pub(crate) use api::CLUSTER_ID;

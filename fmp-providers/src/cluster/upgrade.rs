@@ -1,11 +1,11 @@
-//! Asks the mains what would stop or break an upgrade of Kubernetes: pods that a drain does not evict, and requests to APIs that
-//! the new version no longer has.
+//! Asks the mains what would stop or break an upgrade of Kubernetes: pods that a drain does not evict, webhooks that would
+//! refuse pods, and requests to APIs that the new version no longer has.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use fmp_core::KubeVersion;
 
-use super::{Answers, Main, PROBE, Unanswered, ask, script::get};
+use super::{Answers, Main, PROBE, Unanswered, ask, script::get, webhooks};
 
 /// The output format for pods. `emptyDir` prints `{}` for each such volume.
 const PODS: &str = r#"jsonpath={range .items[*]}{.metadata.namespace}/{.metadata.name}|{.spec.nodeName}|{.status.phase}|{.metadata.ownerReferences[*].kind}|{.spec.volumes[*].emptyDir}{"\n"}{end}"#;
@@ -27,6 +27,10 @@ pub struct UpgradeRisks {
     /// The pods of each node that a drain does not evict without a consent: no controller creates them again, or they have data
     /// in an `emptyDir`.
     pub kept_pods: BTreeMap<String, BTreeSet<String>>,
+    /// Those of the `kept_pods` that no controller creates again.
+    pub unmanaged_pods: BTreeSet<String>,
+    /// A sentence for each admission webhook that would keep pods from moving to other nodes.
+    pub blocking_webhooks: Vec<String>,
     /// The APIs that users have requested and that the new version no longer has, as `GROUP/VERSION`, each with these users.
     pub removed_apis: BTreeMap<String, BTreeSet<String>>,
 }
@@ -39,36 +43,40 @@ pub(crate) async fn risks(mains: &[Main<'_>], to: KubeVersion) -> Result<Upgrade
     let mut risks = UpgradeRisks::default();
     let mut pods = Err("there is no main to ask".to_owned());
     for main in mains {
-        let question = if pods.is_err() { get("pods", "pods --all-namespaces", PODS) } else { String::new() };
+        let question = if pods.is_err() {
+            get("pods", "pods --all-namespaces", PODS) + &webhooks::questions()
+        } else {
+            String::new()
+        };
         match ask(main, format!("{PROBE}{question}{REQUESTS}")).await {
             Ok(answers) => {
-                pods = pods.or_else(|_| kept_pods(&answers));
+                pods = pods.or_else(|_| add_pods_and_webhooks(&mut risks, &answers));
                 // A main without an audit log reports no requests.
                 add_removed_apis(&mut risks.removed_apis, answers.get("requests").unwrap_or_default(), to);
             }
             Err(why) => pods = pods.or(Err(why)),
         }
     }
-    risks.kept_pods = pods?;
-    Ok(risks)
+    pods.map(|()| risks)
 }
 
-fn kept_pods(answers: &Answers) -> Result<BTreeMap<String, BTreeSet<String>>, String> {
+fn add_pods_and_webhooks(risks: &mut UpgradeRisks, answers: &Answers) -> Result<(), String> {
     let text = answers.get("pods").map_err(|Unanswered { why, .. }| why)?;
-    let mut kept: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for (pod, node) in text.lines().filter_map(kept_pod) {
-        kept.entry(node.to_owned()).or_default().insert(pod.to_owned());
+    for (pod, node, has_owner) in text.lines().filter_map(kept_pod) {
+        risks.kept_pods.entry(node.to_owned()).or_default().insert(pod.to_owned());
+        risks.unmanaged_pods.extend((!has_owner).then(|| pod.to_owned()));
     }
-    Ok(kept)
+    risks.blocking_webhooks = webhooks::blocking(answers)?;
+    Ok(())
 }
 
-/// Returns the pod and the node of a line, if `kubectl drain` refuses to evict the pod.
-fn kept_pod(line: &str) -> Option<(&str, &str)> {
+/// Returns the pod and the node of a line, and whether the pod has an owner, if `kubectl drain` refuses to evict the pod.
+fn kept_pod(line: &str) -> Option<(&str, &str, bool)> {
     let [pod, node, phase, owners, local_data] = line.splitn(5, '|').collect::<Vec<_>>()[..] else { return None };
     let has_ended = matches!(phase, "Succeeded" | "Failed");
     let stays_with_node = owners.split_whitespace().any(|owner| ["DaemonSet", "Node"].contains(&owner));
     let is_kept = !node.is_empty() && !has_ended && !stays_with_node && (owners.is_empty() || !local_data.is_empty());
-    is_kept.then_some((pod, node))
+    is_kept.then_some((pod, node, !owners.is_empty()))
 }
 
 fn add_removed_apis(apis: &mut BTreeMap<String, BTreeSet<String>>, text: &str, to: KubeVersion) {
@@ -91,7 +99,7 @@ mod tests {
     fn pods_that_a_drain_refuses_are_known_by_their_node() {
         let recorded = include_str!("../../../fixtures/kubectl/pods-to-evict.txt");
         let kept: Vec<_> = recorded.lines().filter_map(kept_pod).collect();
-        assert_eq!(kept, [("default/alone", "work-1"), ("default/cache", "work-1")]);
+        assert_eq!(kept, [("default/alone", "work-1", false), ("default/cache", "work-1", true)]);
     }
 
     #[test]

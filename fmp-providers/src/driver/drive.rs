@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, future::pending, sync::Arc, time::Duration};
 use fmp_core::observed::Observed;
 use fmp_exec::{
     Command, Context, Effect, Event, Executor, FailureSummary, Millis, Outcome, PlanError, Progress, Retry, StepAt,
-    Watched, judge, lease::Refused, step_tracker::StepTracker,
+    Watched, canary::Canary, judge, lease::Refused, step_tracker::StepTracker,
 };
 use fmp_plan::{Plan, Step};
 use tokio::{
@@ -29,6 +29,7 @@ pub(super) struct Drive<'a> {
     judge: &'a dyn Judge,
     sink: &'a mut (dyn FnMut(&Progress) + Send),
     executor: Executor,
+    canary: Canary,
     journal: Journal,
     started: Instant,
     tasks: JoinSet<TaskResult>,
@@ -77,6 +78,7 @@ impl<'a> Drive<'a> {
             judge,
             sink,
             executor: Executor::new(plan, options.limits)?,
+            canary: Canary::new(plan),
             journal: Journal::open(options.journal),
             started: Instant::now(),
             observed_since: (0, Instant::now()),
@@ -145,6 +147,9 @@ impl<'a> Drive<'a> {
 
     fn handle_step_event(&mut self, event: Event) -> Option<Outcome> {
         self.steps.hear(&event);
+        if let Event::Watched(step) = event {
+            self.canary.passed(step);
+        }
         self.run_executor(event)
     }
 
@@ -209,16 +214,19 @@ impl<'a> Drive<'a> {
         self.steps.begin(at);
         let (step, cx) = (self.step(at).clone(), self.cx.clone());
         let (provider, lease) = (self.routes.provider_of(&step.subject), self.lease.clone());
+        let node_check = self.canary.before(at).cloned();
         self.spawn(vec![at], async move {
-            let permitted = match &lease {
-                Some(lease) => lease.permits(&step.subject).await,
-                None => Ok(cx.epoch),
+            let applied = async {
+                if let Some(check) = &node_check {
+                    provider.check_node(&cx, check).await?;
+                }
+                let epoch = match &lease {
+                    Some(lease) => lease.permits(&step.subject).await?,
+                    None => cx.epoch,
+                };
+                provider.apply(&Context { epoch, ..(*cx).clone() }, &step).await
             };
-            let applied = match permitted {
-                Ok(epoch) => provider.apply(&Context { epoch, ..(*cx).clone() }, &step).await,
-                Err(failure) => Err(failure),
-            };
-            TaskResult::Happened(match applied {
+            TaskResult::Happened(match applied.await {
                 Ok(applied) => Event::Applied(at, applied),
                 Err(failure) => Event::Failed(at, FailureSummary::from(&failure)),
             })
@@ -229,10 +237,19 @@ impl<'a> Drive<'a> {
         self.steps.begin(at);
         let (step, cx) = (self.step(at), self.cx.clone());
         let (check, provider) = (step.watch.clone(), self.routes.provider_of(&step.subject));
+        let node_check = self.canary.after(at).cloned();
         self.spawn(vec![at], async move {
-            let Some(check) = check else { return TaskResult::Happened(Event::Watched(at)) };
-            TaskResult::Happened(match provider.watch(&cx, &check).await {
-                Ok(Watched::Holds) => Event::Watched(at),
+            let watched = async {
+                if let Some(check) = &check {
+                    let Watched::Holds = provider.watch(&cx, check).await?;
+                }
+                match &node_check {
+                    Some(check) => provider.check_node(&cx, check).await,
+                    None => Ok(()),
+                }
+            };
+            TaskResult::Happened(match watched.await {
+                Ok(()) => Event::Watched(at),
                 Err(failure) => Event::Failed(at, FailureSummary::from(&failure)),
             })
         });

@@ -5,6 +5,7 @@
 //! host is in a wanted state.
 
 mod apply;
+mod canary;
 mod destroy;
 mod fence;
 mod ledger;
@@ -41,8 +42,10 @@ use fmp_core::{
     resource::Check,
 };
 pub use fmp_exec::run::earlier::Fenced;
-use fmp_exec::{Applied, Context, Failure, Provider, Questions, Task, Watched, provider::LeaseStore};
-use fmp_plan::{Step, step::Subject};
+use fmp_exec::{
+    Applied, Context, Failure, Provider, Questions, Task, Watched, canary::NodeCheck, provider::LeaseStore,
+};
+use fmp_plan::{Action, Step, step::Subject};
 pub use settings::HostSettings;
 
 pub use crate::cluster::upgrade::UpgradeRisks;
@@ -232,11 +235,24 @@ impl Provider for HostProvider {
     }
 
     fn apply<'a>(&'a self, cx: &'a Context, step: &'a Step) -> Task<'a, Result<Applied, Failure>> {
-        Box::pin(apply::apply(self.work(cx, step.subject.node(), step.id.as_str()), &step.action))
+        Box::pin(apply::apply_in_time(self.work(cx, step.subject.node(), step.id.as_str()), &step.action))
     }
 
     fn watch<'a>(&'a self, _: &'a Context, check: &'a Check) -> Task<'a, Result<Watched, Failure>> {
         Box::pin(watch::watch(&self.hosts, self.program.as_deref(), check))
+    }
+
+    fn check_node<'a>(&'a self, cx: &'a Context, check: &'a NodeCheck) -> Task<'a, Result<(), Failure>> {
+        Box::pin(async move {
+            let checked = canary::check(&self.hosts, check).await;
+            if checked.is_err() {
+                let (name, cordon) =
+                    (format!("{}/failed", check.node), Action::CordonNode { node: check.node.clone() });
+                // If this fails, the API does not answer, and the result of the check says so.
+                _ = apply::apply_in_time(self.work(cx, None, &name), &cordon).await;
+            }
+            checked
+        })
     }
 
     fn lease(&self, main: &NodeName) -> Option<Arc<dyn LeaseStore>> {

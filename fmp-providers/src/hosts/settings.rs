@@ -82,7 +82,7 @@ impl HostProvider {
             Kind::Image(reference) => Some(ledger::file_name(&key::image(reference))),
             Kind::Binary | Kind::Package(_) => None,
         };
-        let images = lock.entries().filter_map(image).collect();
+        let images = lock.all_entries().filter_map(image).collect();
         Self { program, images, deliveries: Deliveries::with_programs_of(lock), ..self }
     }
 }

@@ -1,7 +1,10 @@
 //! Makes sure at the end of a run that all data that FMP has written to hosts is on their disks.
 
+use std::time::Duration;
+
 use fmp_core::NodeName;
-use fmp_exec::{Effect, Failure, FailureKind, Retry};
+use fmp_exec::{Effect, Failure, FailureKind, Retry, limits::SYNC_LIMIT_MS};
+use tokio::time::timeout;
 
 use super::HostProvider;
 use crate::transport::Input;
@@ -21,9 +24,12 @@ impl HostProvider {
         let mut waiting = tokio::task::JoinSet::new();
         for (node, host) in nodes.into_iter().filter_map(|node| Some((node.clone(), self.hosts.get(node)?))) {
             let (transport, directories) = (host.transport.clone(), self.directories.clone());
+            let limit = host.pace.time_limit(Duration::from_millis(SYNC_LIMIT_MS));
             waiting.spawn(async move {
                 let words = ["-c", SCRIPT, "fmp", &directories.etcd, &directories.containerd];
-                let output = transport.run("sh", &words, Input::Empty).await;
+                let Ok(output) = timeout(limit, transport.run("sh", &words, Input::Empty)).await else {
+                    return Err(sync_failure(&node, &format!("no answer within {} s", limit.as_secs())));
+                };
                 match output {
                     Ok(output) if output.success() => Ok(()),
                     Ok(output) => Err(sync_failure(&node, &output.complaint())),
@@ -39,4 +45,48 @@ impl HostProvider {
 fn sync_failure(node: &NodeName, why: &str) -> Failure {
     let kind = FailureKind::Other(format!("{node} did not confirm that everything is written to its disk: {why}"));
     Failure { effect: Effect::None, retry: Retry::Later, kind, source: None }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::pending;
+
+    use async_trait::async_trait;
+    use fmp_plan::Action;
+
+    use super::*;
+    use crate::{
+        hosts::testing::Lab,
+        transport::{Output, Stream, Traffic, Transport, TransportError},
+    };
+
+    /// A host with a dead disk under a living SSH server.
+    #[derive(Debug)]
+    struct Hanging;
+
+    #[async_trait]
+    impl Transport for Hanging {
+        async fn run(&self, _: &str, _: &[&str], _: Input) -> Result<Output, TransportError> {
+            pending().await
+        }
+
+        async fn tunnel(&self, _: u16) -> Result<Box<dyn Stream>, TransportError> {
+            pending().await
+        }
+
+        fn traffic(&self) -> Traffic {
+            Traffic::default()
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn neither_a_step_nor_the_end_of_a_run_waits_for_ever_for_a_host_that_hangs() {
+        let (mut lab, node): (_, NodeName) = (Lab::new(), "a".parse().unwrap());
+        lab.provider.hosts.get_mut(&node).unwrap().transport = std::sync::Arc::new(Hanging);
+        let failure = lab.apply(Action::StartUnit { unit: "kubelet.service".into() }).await.unwrap_err();
+        assert!(failure.to_string().contains("has not ended after 15 minutes"), "{failure}");
+        assert_eq!((failure.effect, failure.retry), (Effect::MayHaveHappened, Retry::Never));
+        let failures = lab.provider.settle([&node]).await.unwrap_err();
+        assert!(failures[0].to_string().ends_with("no answer within 120 s"), "{}", failures[0]);
+    }
 }

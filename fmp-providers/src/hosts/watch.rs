@@ -70,22 +70,27 @@ pub(super) async fn watch(
         Check::NodeReady { node } => {
             let wait = Wait::new(hosts, node, NODE_TIMEOUT_S)?;
             wait.unit(unit::KUBELET, None).await?;
-            wait.node(hosts).await
+            wait.on_any_main(hosts, &format!("Node {node} to be Ready"), READY_SCRIPT, &["node"], &[node.as_str()])
+                .await
         }
         Check::MachineUp { node } => Wait::new(hosts, node, MACHINE_TIMEOUT_S)?.machine().await,
     }
 }
 
 /// Waits for a state of one node until a time limit.
-struct Wait<'a> {
+pub(super) struct Wait<'a> {
     node: &'a NodeName,
-    host: &'a Managed,
+    pub(super) host: &'a Managed,
     limit_s: u64,
     end: Instant,
 }
 
 impl<'a> Wait<'a> {
-    fn new(hosts: &'a BTreeMap<NodeName, Managed>, node: &'a NodeName, limit_s: u64) -> Result<Self, Failure> {
+    pub(super) fn new(
+        hosts: &'a BTreeMap<NodeName, Managed>,
+        node: &'a NodeName,
+        limit_s: u64,
+    ) -> Result<Self, Failure> {
         let unreachable = || Failure {
             effect: Effect::None,
             retry: Retry::Never,
@@ -146,7 +151,7 @@ impl<'a> Wait<'a> {
 
     /// Waits for the result of `run`, and gives up soon after the time limit. This is needed if the host hangs and its script
     /// does not end.
-    async fn bounded<T>(
+    pub(super) async fn bounded<T>(
         &self,
         run: impl Future<Output = Result<T, TransportError>>,
     ) -> Option<Result<T, TransportError>> {
@@ -154,16 +159,22 @@ impl<'a> Wait<'a> {
         timeout(left + SCRIPT_GRACE, run).await.ok()
     }
 
-    /// Waits until the node is Ready. The script runs on a main, and any main can do this. Different nodes begin with different
-    /// mains, so that one main does not do all the work.
-    async fn node(&self, hosts: &BTreeMap<NodeName, Managed>) -> Result<Watched, Failure> {
+    /// Like [`script`](Self::script), for a script that any main can run. Different nodes begin with different mains, so that one main
+    /// does not do all the work.
+    pub(super) async fn on_any_main(
+        &self,
+        hosts: &BTreeMap<NodeName, Managed>,
+        what: &str,
+        script: &str,
+        before: &[&str],
+        after: &[&str],
+    ) -> Result<Watched, Failure> {
         let mains: Vec<&Managed> = hosts.values().filter(|host| host.main).collect();
         let from = hosts.keys().position(|name| name == self.node).unwrap_or_default();
-        let what = format!("Node {} to be Ready", self.node);
-        let mut failure = self.timeout_failure(&what, "there is no main to ask");
+        let mut failure = self.timeout_failure(what, "there is no main to ask");
         for at in 0..mains.len() {
             let main = &*mains[(from + at) % mains.len()].transport;
-            match self.script_on(main, &what, READY_SCRIPT, &["node"], &[self.node.as_str()]).await {
+            match self.script_on(main, what, script, before, after).await {
                 Ok(watched) => return Ok(watched),
                 Err(error) => failure = error,
             }

@@ -18,8 +18,8 @@ use fmp_core::{
     spec::Spec,
 };
 use fmp_exec::{
-    Applied, Context, Effect, Failure, FailureKind, Provider, Questions, Retry, Task, Watched, merge,
-    provider::LeaseStore,
+    Applied, Context, Effect, Failure, FailureKind, Provider, Questions, Retry, Task, Watched, canary::NodeCheck,
+    merge, provider::LeaseStore,
 };
 use fmp_plan::{Step, step::Subject};
 use fmp_sim::{World, world::Setup};
@@ -99,6 +99,13 @@ impl Provider for SimWorld {
         Box::pin(async move {
             let check = check.clone();
             self.read_world(move |world| world.watch(&check)).await.unwrap_or_else(|error| Err(failure_of(error)))
+        })
+    }
+
+    fn check_node<'a>(&'a self, _: &'a Context, check: &'a NodeCheck) -> Task<'a, Result<(), Failure>> {
+        Box::pin(async move {
+            let check = check.clone();
+            self.change(move |world| world.check_node(&check)).await.unwrap_or_else(|error| Err(failure_of(error)))
         })
     }
 

@@ -171,7 +171,7 @@ state = "/run/containerd"
 /// The part of the configuration that lets containerd unpack what it pulls. By default its transfer service knows only overlayfs.
 fn unpacking(common: &Common<'_>) -> &'static str {
     match common.settings.snapshotter {
-        Snapshotter::Native if minor::pulls_by_transfer_service(common.minor, common.lock) => {
+        Snapshotter::Native if minor::pulls_by_transfer_service(common.node_minor, common.lock) => {
             "\n[[plugins.\"io.containerd.transfer.v1.local\".unpack_config]]\n  platform = \"linux/amd64\"\n  snapshotter = \"native\"\n"
         }
         Snapshotter::Native | Snapshotter::Overlayfs => "",

@@ -121,12 +121,12 @@ fn service<'c>(common: &Common<'_>, config: &str, mounts: &'c str, inputs: Vec<I
         "--node-ip=${NODE_IP}".to_owned(),
         "--hostname-override=${NODE_NAME}".to_owned(),
     ];
-    if common.minor.has_pause_flag {
+    if common.node_minor.has_pause_flag {
         // By this flag the kubelet knows the pause image, which it must not delete when it frees space. Later kubelets see that
         // the image is pinned.
         command.push(format!("--pod-infra-container-image={}", common.programs.pause.reference));
     }
-    match common.minor.runtime_endpoint {
+    match common.node_minor.runtime_endpoint {
         RuntimeEndpoint::Flag => {
             command.push(format!("--container-runtime-endpoint=unix://{}", paths::CONTAINERD_SOCKET));
         }
@@ -170,14 +170,14 @@ fn text(common: &Common<'_>, role: Role, serving: &Pair, prefix: u8, fields: &BT
     if common.spec.settings >= SettingsVersion::V2 {
         _ = writeln!(text, "seccompDefault: true\npodPidsLimit: {MAX_PROCESSES_OF_POD}");
     }
-    match common.minor.runtime_endpoint {
+    match common.node_minor.runtime_endpoint {
         RuntimeEndpoint::Flag => {}
         RuntimeEndpoint::Config => {
             _ = writeln!(text, "containerRuntimeEndpoint: unix://{}", paths::CONTAINERD_SOCKET);
         }
     }
     // Machines that share a kernel have no choice of their cgroups.
-    if common.minor.refuses_cgroup_v1 && common.profile.host.kernel_is == KernelIs::Shared {
+    if common.node_minor.refuses_cgroup_v1 && common.profile.host.kernel_is == KernelIs::Shared {
         text += "failCgroupV1: false\n";
     }
     if fields.is_empty() { text } else { with_fields(&text, fields) }

@@ -7,6 +7,7 @@
 //! - a step starts only after everything that it waits for has finished, including the wait for its result;
 //! - a unit of disruption starts only after everything that it needs from outside has finished; it then holds one slot of its
 //!   budget until its last step has finished, and keeps it after a failure;
+//! - until the first node has passed its [check](crate::canary), no other node is disrupted beside it;
 //! - of the steps that may start, the one with the smallest id starts first;
 //! - a failed step blocks only the steps that need it;
 //! - equal events give equal commands.
@@ -19,7 +20,7 @@ pub(crate) mod tests;
 
 use std::collections::BTreeSet;
 
-use fmp_plan::Plan;
+use fmp_plan::{Plan, step::Budget};
 use gates::{GateIndex, Gates};
 use stage::{Slot, Stage, StepState, Work};
 
@@ -42,6 +43,8 @@ pub struct Executor {
     /// Steps that wait only for a free place.
     ready: BTreeSet<u32>,
     gates: Gates,
+    /// The number of slots for nodes that stay closed until the first node has passed its check.
+    closed_slots: u32,
     /// Steps that will be tried again, each with the time of the next try.
     pauses: BTreeSet<(Millis, u32)>,
     /// The time of the last [`Command::Wake`].
@@ -76,11 +79,13 @@ impl Executor {
     pub fn new(plan: &Plan, limits: Limits) -> Result<Self, PlanError> {
         let plan = Structure::new(plan)?;
         let hosts = plan.hosts as usize;
+        let is_closed = |budget| budget == Budget::Works && plan.units.iter().any(|unit| unit.has_check);
+        let closed_slots = plan.slots.iter().find(|(budget, _)| is_closed(*budget)).map_or(0, |(_, slots)| slots - 1);
         let places = std::iter::repeat_n(limits.per_host, hosts)
             .chain([limits.cluster])
             .chain(std::iter::repeat_n(limits.uploads_per_host, hosts + 1))
             .chain([limits.uploads])
-            .chain(plan.slots.iter().map(|(_, slots)| *slots));
+            .chain(plan.slots.iter().map(|(budget, slots)| if is_closed(*budget) { 1 } else { *slots }));
         // With a limit of 0 the run would never end.
         let gates = Gates::new(places.map(|places| places.max(1)));
         let steps = plan.steps.iter().map(|_| StepState::default()).collect();
@@ -94,6 +99,7 @@ impl Executor {
             waits_for,
             ready: BTreeSet::new(),
             gates,
+            closed_slots,
             pauses: BTreeSet::new(),
             wake: None,
             in_flight: 0,
@@ -259,6 +265,7 @@ impl Executor {
             self.slots[unit as usize].left -= 1;
             if self.slots[unit as usize].left == 0 {
                 self.return_slot(unit);
+                self.open_slots_after(unit);
             }
         }
         self.release_dependents(step);
@@ -272,7 +279,10 @@ impl Executor {
         let state = &mut self.steps[step as usize];
         state.tried += 1;
         let tried = state.tried;
-        if why.retry == Retry::Later && tried < self.limits.tries && self.phase == Phase::Running {
+        if why.retry == Retry::Later
+            && tried < self.limits.tries_of(self.plan.steps[step as usize].kind)
+            && self.phase == Phase::Running
+        {
             let pause_ms = self.limits.pause_after(tried);
             let id = self.plan.steps[step as usize].id.clone();
             self.report(News::StepRetry { step: id, tried, pause_ms, why: why.clone() });
@@ -294,7 +304,8 @@ impl Executor {
         state.judged += 1;
         let judged = state.judged;
         let unit = self.plan.steps[step as usize].unit;
-        if judged < self.limits.judgements && self.phase == Phase::Running {
+        let budget = unit.map(|unit| self.plan.units[unit as usize].name.budget);
+        if judged < self.limits.judgements_of(budget) && self.phase == Phase::Running {
             let pause_ms = self.limits.pause_after(judged);
             let id = self.plan.steps[step as usize].id.clone();
             self.report(News::StepPostponed { step: id, why, pause_ms });
@@ -399,6 +410,15 @@ impl Executor {
         let (name, gate) = (info.name.clone(), self.budget_gate(info.budget));
         self.gates.free_place(gate);
         self.report(News::SlotReturned { unit: name });
+    }
+
+    /// Opens the closed slots if the node of this finished unit has passed its check.
+    fn open_slots_after(&mut self, unit: u32) {
+        let info = &self.plan.units[unit as usize];
+        if info.has_check {
+            let gate = self.budget_gate(info.budget);
+            (0..std::mem::take(&mut self.closed_slots)).for_each(|_| self.gates.free_place(gate));
+        }
     }
 
     /// Returns the gates at which a step occupies a place while the step is in flight.

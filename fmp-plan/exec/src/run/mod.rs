@@ -19,7 +19,8 @@ use earlier::Fenced;
 use fmp_core::{
     NodeName,
     observed::{Fact, Observed},
-    spec::Spec,
+    spec::{Role, Spec},
+    upgrade::Route,
 };
 use fmp_plan::{Action, Plan, Standing, Step, step::Subject};
 
@@ -68,6 +69,14 @@ pub struct Run {
     confirmed: Option<Box<Plan>>,
     /// Whether another run has had the lease since the plan was made.
     is_outdated: bool,
+    /// How many further plans the hops of an upgrade may need.
+    hop_rounds: usize,
+    /// The mains, including those that leave the cluster.
+    mains: BTreeSet<NodeName>,
+    /// Other hosts on which a command of an earlier run does not end, each with the reason in words.
+    stuck_hosts: BTreeMap<NodeName, String>,
+    /// Whether this round has planned again because hosts could not be fenced.
+    has_left_out_hosts: bool,
 }
 
 /// The event that the run waits for.
@@ -191,6 +200,8 @@ pub enum RunNews {
     PlanningAgain,
     /// The new plan contains changes that the user has not confirmed. Nothing was changed.
     Unconfirmed,
+    /// A host has stopped answering, or a command of an earlier run does not end on it. The plan is made again.
+    HostsLost,
 }
 
 /// The way in which a run ended.
@@ -222,6 +233,10 @@ impl Run {
             changed_hosts: BTreeSet::new(),
             confirmed: None,
             is_outdated: false,
+            hop_rounds: 0,
+            mains: BTreeSet::new(),
+            stuck_hosts: BTreeMap::new(),
+            has_left_out_hosts: false,
         }
     }
 
@@ -229,6 +244,17 @@ impl Run {
     #[must_use]
     pub fn without_api_retries(self) -> Self {
         Self { api_retries: 0, ..self }
+    }
+
+    /// Allows the further plans that the hops of `route` need: one for each hop, and one for what it leaves to do.
+    #[must_use]
+    pub fn on_route(self, route: &Route) -> Self {
+        Self { hop_rounds: 2 * (route.hops().len() - 1), ..self }
+    }
+
+    /// Makes the hosts on which a command does not end count as silent. Call this before each plan.
+    pub fn leave_out_stuck_hosts(&self, observed: &mut Observed) {
+        observed.hosts.extend(self.stuck_hosts.iter().map(|(node, why)| (node.clone(), Fact::Unknown(why.clone()))));
     }
 
     /// Handles an event and returns the next commands. First come reports to the user, then at most one command that the
@@ -253,12 +279,7 @@ impl Run {
             // still prevent two commands at the same time.
             (Stage::Leasing, RunEvent::LeaseDeferred) => self.enter(Stage::CarryingOut, RunCommand::CarryOut),
             (Stage::Leasing, RunEvent::LeaseRefused(refused)) => self.finish_run(RunEnd::Refused(refused)),
-            (Stage::Fencing, RunEvent::Fenced(fenced)) => {
-                if fenced.values().all(|fenced| *fenced == Fenced::Quiet) {
-                    return self.enter(Stage::CarryingOut, RunCommand::CarryOut);
-                }
-                self.enter(Stage::Releasing(NextAction::End(RunEnd::Unfenced(fenced))), RunCommand::Release)
-            }
+            (Stage::Fencing, RunEvent::Fenced(fenced)) => self.handle_fenced(fenced),
             (Stage::CarryingOut, RunEvent::CarriedOut { outcome, lease_lost }) => {
                 let after = self.action_after_round(round_result(outcome, lease_lost));
                 self.sync_hosts(after)
@@ -274,6 +295,30 @@ impl Run {
                 Vec::new()
             }
         }
+    }
+
+    /// Carries out the plan if no earlier run is left. Otherwise plans once more without the hosts that hold the run up. A command
+    /// on a main may change the whole cluster, so no run goes on beside it.
+    fn handle_fenced(&mut self, fenced: BTreeMap<NodeName, Fenced>) -> Vec<RunCommand> {
+        if fenced.values().all(|fenced| *fenced == Fenced::Quiet) {
+            return self.enter(Stage::CarryingOut, RunCommand::CarryOut);
+        }
+        let can_be_left_out = fenced.iter().all(|(node, fenced)| match fenced {
+            Fenced::Quiet | Fenced::Silent(_) => true,
+            Fenced::Still(_) => !self.mains.contains(node),
+            Fenced::Overtaken(_) => false,
+        });
+        if !can_be_left_out || mem::replace(&mut self.has_left_out_hosts, true) {
+            return self.enter(Stage::Releasing(NextAction::End(RunEnd::Unfenced(fenced))), RunCommand::Release);
+        }
+        for (node, fenced) in fenced {
+            if let Fenced::Still(names) = fenced {
+                let names = names.into_iter().collect::<Vec<_>>().join(", ");
+                self.stuck_hosts.insert(node, format!("{names}, started by another run of fmp, does not end"));
+            }
+        }
+        self.stage = Stage::PlanningAgain;
+        vec![RunCommand::Tell(RunNews::HostsLost), observe_after(0)]
     }
 
     fn enter(&mut self, stage: Stage, command: RunCommand) -> Vec<RunCommand> {
@@ -321,8 +366,8 @@ impl Run {
         if plan.standing() != Standing::Steps || (after.is_some() && !self.may_plan_again()) {
             return self.finish_run(RunEnd::Planned(plan.standing()));
         }
-        let left = self.rounds_left.unwrap_or(MAX_ROUNDS + spec.retired.len());
-        self.rounds_left = Some(left - 1);
+        let left = self.rounds_left.unwrap_or(MAX_ROUNDS + spec.retired.len() + self.hop_rounds);
+        (self.rounds_left, self.has_left_out_hosts) = (Some(left - 1), false);
         self.confirmed = (self.approval == Approval::FirstPlan).then(|| Box::new(plan.clone()));
         self.note_hosts(spec, observed, plan);
         self.stage = Stage::Leasing;
@@ -337,14 +382,14 @@ impl Run {
         self.is_outdated = record.epoch > observed.newest_epoch() + 1;
     }
 
-    /// Handles the plan that replaces one from before another run. What a person has confirmed must cover it.
+    /// Handles the plan that replaces an outdated one. What a person has confirmed must cover it.
     fn handle_new_plan(&mut self, spec: &Spec, observed: &Observed, plan: &Plan) -> Vec<RunCommand> {
         let is_covered = |confirmed: &Plan| remainder::uncovered(confirmed, plan, observed).is_empty();
         if plan.standing() != Standing::Steps {
             return self
                 .enter(Stage::Releasing(NextAction::End(RunEnd::Planned(plan.standing()))), RunCommand::Release);
         }
-        if !self.confirmed.take().is_none_or(|confirmed| is_covered(&confirmed)) {
+        if !self.confirmed.as_deref().is_none_or(is_covered) {
             self.stage = Stage::Releasing(NextAction::End(RunEnd::CutShort(RoundResult::Stale)));
             return vec![RunCommand::Tell(RunNews::Unconfirmed), RunCommand::Release];
         }
@@ -354,6 +399,8 @@ impl Run {
 
     fn note_hosts(&mut self, spec: &Spec, observed: &Observed, plan: &Plan) {
         self.visited = earlier::visited(spec, observed).cloned().collect();
+        self.mains =
+            spec.everyone().filter(|(_, node)| node.role == Role::Main).map(|(main, _)| main.clone()).collect();
         self.changed_hosts = hosts_to_change(plan).cloned().collect();
     }
 }

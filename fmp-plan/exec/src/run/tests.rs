@@ -256,3 +256,34 @@ fn the_next_epoch_tells_that_no_other_run_came_between() {
     rounds.run.compare_epochs(&rounds.observed, &next);
     assert!(matches!(rounds.run.on(RunEvent::LeaseTaken)[..], [RunCommand::Fence(_)]));
 }
+
+/// Brings a run to its fence, and lets `host` give this answer.
+fn fenced(host: &str, answer: Fenced) -> (Rounds, Vec<RunCommand>) {
+    let mut rounds = Rounds::new(Approval::FirstPlan);
+    rounds.planned(true);
+    rounds.run.on(RunEvent::LeaseTaken);
+    let commands = rounds.run.on(RunEvent::Fenced([(node(host), answer)].into()));
+    (rounds, commands)
+}
+
+#[test]
+fn a_run_plans_once_more_if_a_host_goes_silent_before_the_first_step() {
+    let silent = || Fenced::Silent("no route".to_owned());
+    let (mut rounds, commands) = fenced("work-2", silent());
+    assert!(matches!(commands[..], [RunCommand::Tell(RunNews::HostsLost), RunCommand::Observe { .. }]), "{commands:?}");
+    assert!(matches!(rounds.planned(true)[..], [RunCommand::Fence(_)]));
+    let again = rounds.run.on(RunEvent::Fenced([(node("work-3"), silent())].into()));
+    assert!(matches!(again[..], [RunCommand::Release]), "{again:?}");
+}
+
+#[test]
+fn a_command_that_does_not_end_silences_a_work_node_and_ends_the_run_on_a_main() {
+    let still = || Fenced::Still(["fmp-6-files".to_owned()].into());
+    let (mut rounds, _) = fenced("work-2", still());
+    rounds.run.leave_out_stuck_hosts(&mut rounds.observed);
+    let silent: Vec<_> = rounds.observed.hosts.iter().filter(|(_, host)| host.known().is_none()).collect();
+    assert!(
+        matches!(silent[..], [(node, Fact::Unknown(why))] if node.as_str() == "work-2" && why.contains("fmp-6-files"))
+    );
+    assert!(matches!(fenced("main-2", still()).1[..], [RunCommand::Release]));
+}

@@ -261,7 +261,8 @@ impl Invariants {
     /// Replaces the specification by which later steps are judged. One node may be away at a time, or a tenth of the work nodes
     /// if that is more.
     pub(crate) fn use_spec(&mut self, spec: &Spec) {
-        self.max_nodes_away = (spec.workers().count() / 10).max(1);
+        self.max_nodes_away =
+            spec.maintenance.max_unavailable.map_or((spec.workers().count() / 10).max(1), usize::from);
         self.consents.clone_from(&spec.consents);
         self.named_nodes = spec.everyone().map(|(name, _)| name.clone()).collect();
     }

@@ -6,18 +6,21 @@ use std::{
 };
 
 use fmp_core::{
-    Digest,
     bundle::Lock,
     manifest::Unread,
-    observed::Observed,
+    observed::{Details, Observed},
     role::{
         self, Given, LowerError, Lowered,
         paths::unit::{ETCD, KUBELET},
     },
     spec::Spec,
+    upgrade::Route,
 };
 use fmp_exec::{Questions, ask, judge, provider::HostQuestions};
-use fmp_plan::{Inputs, Plan, Step};
+use fmp_plan::{
+    Plan, Step,
+    upgrade::{Goal, HopPlan},
+};
 
 use crate::{World, world::Pace};
 
@@ -35,13 +38,13 @@ pub struct Case {
     /// The questions of the observation that judges a step's safety: first for most steps, then for steps that start an empty
     /// etcd.
     safety_questions: [Questions; 2],
-    /// The digest of the lock.
-    digest: Digest,
-    /// Wanted resources that were already computed, by the observed facts on which they depend.
-    lowered: Mutex<BTreeMap<Given, Arc<Lowered>>>,
+    /// The hops to the specification.
+    pub(crate) route: Route,
+    /// Wanted resources that were already computed, by their hop and the observed facts on which they depend.
+    lowered: Mutex<BTreeMap<(usize, Given), Arc<Lowered>>>,
 }
 
-/// How many entries `lowered` keeps. This is enough for most rounds.
+/// How many entries `lowered` keeps for each hop. This is enough for most rounds.
 const MAX_LOWERED: usize = 8;
 
 impl Case {
@@ -50,11 +53,12 @@ impl Case {
     /// # Errors
     /// Fails if the bundle lacks a program or image that the cluster needs.
     pub fn new(spec: Spec, lock: Arc<Lock>) -> Result<Self, LowerError> {
-        let questions = ask::questions(&spec, &role::questions_graph(&spec, &lock)?);
+        let route = Route::new(&spec, &lock)?;
+        let questions = ask::questions_on_route(&spec, &route)?;
         let safety_questions = [judge::questions(&questions, &spec), judge::questions_of_birth(&questions, &spec)]
             .map(safety_questions_of);
-        let (digest, unread) = (lock.digest(), Unread::default());
-        Ok(Self { spec, digest, lock, unread, questions, safety_questions, lowered: Mutex::default() })
+        let unread = Unread::default();
+        Ok(Self { spec, route, lock, unread, questions, safety_questions, lowered: Mutex::default() })
     }
 
     /// Adds files in folders of manifests that contained no object. Plans then do not delete objects that these files may have
@@ -75,15 +79,12 @@ impl Case {
     /// # Errors
     /// Fails if the bundle lacks a program or image that the cluster needs.
     pub fn plan(&self, observed: &Observed) -> Result<Plan, LowerError> {
-        let lowered = self.lower(observed)?;
-        let inputs = Inputs {
-            spec: &self.spec,
-            bundle: self.digest,
-            desired: &lowered.desired,
-            silent: &lowered.waiting,
-            observed,
-        };
-        Ok(fmp_plan::plan_with(inputs, &self.unread))
+        Ok(self.plan_hop(observed)?.plan)
+    }
+
+    fn plan_hop(&self, observed: &Observed) -> Result<HopPlan, LowerError> {
+        let lower = |hop, spec: &Spec| self.lower_hop(hop, spec, observed);
+        Goal::new(&self.spec, &self.route, &self.unread).plan_from(observed, &Details::default(), lower)
     }
 
     /// Returns a simulated world in the state that `observed` describes.
@@ -91,7 +92,10 @@ impl Case {
     /// # Errors
     /// Fails if the bundle lacks a program or image that the cluster needs.
     pub fn mirror(&self, observed: &Observed, pace: Pace) -> Result<World, LowerError> {
-        Ok(World::mirror(&self.spec, &self.lower(observed)?.desired, observed, pace))
+        let hops = self.route.hops();
+        let hop = if hops.len() == 1 { 0 } else { self.plan_hop(observed)?.hop };
+        let spec = hops[hop].spec(&self.spec);
+        Ok(World::mirror(&spec, &self.lower_hop(hop, &spec, observed)?.desired, observed, pace))
     }
 
     /// The wanted resources of all machines. They depend on some observed facts.
@@ -99,13 +103,17 @@ impl Case {
     /// # Errors
     /// Fails if the bundle lacks a program or image that the cluster needs.
     pub(super) fn lower(&self, observed: &Observed) -> Result<Arc<Lowered>, LowerError> {
-        let given = Given::of(&self.spec, observed);
+        self.lower_hop(self.route.hops().len() - 1, &self.spec, observed)
+    }
+
+    fn lower_hop(&self, hop: usize, spec: &Spec, observed: &Observed) -> Result<Arc<Lowered>, LowerError> {
+        let given = (hop, Given::of(spec, observed));
         let mut kept = self.lowered.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(lowered) = kept.get(&given) {
             return Ok(lowered.clone());
         }
-        let lowered = Arc::new(role::lower_given(&self.spec, &self.lock, &given)?);
-        if kept.len() >= MAX_LOWERED {
+        let lowered = Arc::new(role::lower_given(spec, &self.route.hops()[hop].lock, &given.1)?);
+        if kept.len() >= MAX_LOWERED * self.route.hops().len() {
             kept.clear();
         }
         kept.insert(given, lowered.clone());

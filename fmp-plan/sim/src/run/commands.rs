@@ -90,8 +90,9 @@ impl Simulation {
     pub(super) fn poll_watch(&mut self, who: Who, at: StepAt, end_ms: u64, pause: u64) {
         let Some(controller) = self.controllers.get(&who) else { return };
         let Some(check) = &controller.step(at).watch else { return self.deliver_event(who, Event::Watched(at)) };
-        match self.world.watch(check) {
-            Ok(_) => {
+        let node_check = controller.canary.after(at);
+        match self.world.watch(check).and_then(|_| node_check.map_or(Ok(()), |check| self.world.check_node(check))) {
+            Ok(()) => {
                 self.queue.schedule(self.now + latency::MESSAGE_MS, FutureEvent::DeliverEvent(who, Event::Watched(at)));
             }
             Err(failure) if failure.retry == Retry::Never || self.now >= end_ms => {

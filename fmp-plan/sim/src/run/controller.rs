@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use fmp_exec::{Context, Executor, StepAt, lease::client::LeaseClient, run::Run, step_tracker::StepTracker};
+use fmp_exec::{
+    Context, Executor, StepAt, canary::Canary, lease::client::LeaseClient, run::Run, step_tracker::StepTracker,
+};
 use fmp_plan::{Plan, Step, plan::Waiting};
 
 use super::Case;
@@ -21,6 +23,7 @@ pub(super) struct Controller {
     /// here.
     pub(super) cx: Context,
     pub(super) executor: Executor,
+    pub(super) canary: Canary,
     pub(super) lease: LeaseClient,
     /// Steps that wait until the controller has the lease.
     pub(super) steps_without_lease: BTreeSet<StepAt>,

@@ -348,6 +348,9 @@ impl Simulation {
         }
         let Some(controller) = self.controllers.get_mut(&who) else { return };
         controller.steps.hear(&event);
+        if let Event::Watched(step) = event {
+            controller.canary.passed(step);
+        }
         let commands = controller.executor.on(Millis(self.now), event);
         for command in commands {
             self.begin_command(who, command);

@@ -7,6 +7,7 @@ use fmp_core::NodeName;
 use fmp_exec::{
     Applied, Context, Effect, Event, Failure, FailureKind, Retry, StepAt,
     lease::client::{LeaseEvent, Permit},
+    limits::command_limit_ms,
 };
 use fmp_plan::{Action, Plan, Step, step::Subject};
 
@@ -63,6 +64,12 @@ impl Simulation {
             controller.steps.in_flight(&plan).iter().filter(|step| changes_membership(&step.action)).count();
         let seen = (!step.disrupts.is_empty()).then_some(controller.seen);
         let (seen_ms, planned_ms) = (controller.seen_ms, controller.planned_ms);
+        // The simulated check does not wait, so only a node that is certain to fail it stops the step.
+        if let Some(Err(failure)) = controller.canary.before(at).map(|check| self.world.check_node(check))
+            && failure.retry == Retry::Never
+        {
+            return self.report_failure(who, at, &failure, 0);
+        }
         if memberships > 1 {
             self.invariants.report_concurrent_membership_changes(step);
         }
@@ -72,18 +79,8 @@ impl Simulation {
         let cx = Context { epoch, ..cx };
         // A run without a lease has the epoch 0, and no newer run can overtake it.
         let overtaken = self.invariants.epoch_of_newer_lease(cx.epoch).filter(|_| cx.epoch > 0);
-        if let Some(node) = node.as_ref().filter(|_| !changes_membership(&step.action))
-            && let Err(failure) = self.world.reach(node)
-            && !matches!(step.action, Action::CreateMachine { .. } | Action::StartMachine)
-        {
-            let silence = if failure.retry == Retry::Never { 0 } else { latency::CONNECTION_TIMEOUT_MS };
-            return self.report_failure(who, at, &failure, silence);
-        }
-        if self.fault_stream.chance(self.rates.lost_before) {
-            self.counts.faults += 1;
-            let kind = FailureKind::Unreachable(node.map_or_else(|| "the cluster".to_owned(), |node| node.to_string()));
-            let failure = Failure { effect: Effect::None, retry: Retry::Later, kind, source: None };
-            return self.report_failure(who, at, &failure, latency::CONNECTION_TIMEOUT_MS);
+        if let Some((failure, after_ms)) = self.failure_without_effect(step) {
+            return self.report_failure(who, at, &failure, after_ms);
         }
         let fate = self.drawn_fate();
         let slow = node.as_ref().and_then(|node| self.slowdown_factors.get(node)).copied().unwrap_or(1);
@@ -107,6 +104,29 @@ impl Simulation {
         };
         self.sent_commands.insert(self.sent, command);
         self.queue.schedule(self.now + latency::MESSAGE_MS + busy, FutureEvent::ExecuteCommand(self.sent));
+    }
+
+    /// The failure of a command that does not reach its host or never ends there, and when the controller notices it.
+    fn failure_without_effect(&mut self, step: &Step) -> Option<(Failure, u64)> {
+        let node = step.subject.node();
+        if let Some(node) = node.filter(|_| !changes_membership(&step.action))
+            && let Err(failure) = self.world.reach(node)
+            && !matches!(step.action, Action::CreateMachine { .. } | Action::StartMachine)
+        {
+            let silence = if failure.retry == Retry::Never { 0 } else { latency::CONNECTION_TIMEOUT_MS };
+            return Some((failure, silence));
+        }
+        if self.fault_stream.chance(self.rates.lost_before) {
+            self.counts.faults += 1;
+            let kind = FailureKind::Unreachable(node.map_or_else(|| "the cluster".to_owned(), ToString::to_string));
+            let failure = Failure { effect: Effect::None, retry: Retry::Later, kind, source: None };
+            return Some((failure, latency::CONNECTION_TIMEOUT_MS));
+        }
+        self.world.begin_to_hang(node?, step.id.as_str()).then(|| {
+            let kind = FailureKind::Other("its command has not ended".to_owned());
+            let failure = Failure { effect: Effect::MayHaveHappened, retry: Retry::Never, kind, source: None };
+            (failure, command_limit_ms(&step.action))
+        })
     }
 
     /// Returns the epoch for a step's command if the step may begin now. A step that has to wait for the lease is sent later.

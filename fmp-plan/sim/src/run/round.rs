@@ -13,6 +13,7 @@ use fmp_core::{
 };
 use fmp_exec::{
     Context, Event, Executor, Limits, Outcome, Progress,
+    canary::Canary,
     lease::{
         LeaseRecord,
         client::{HolderState, LeaseClient, LeaseCommand, LeaseEvent},
@@ -21,7 +22,7 @@ use fmp_exec::{
     run::{Approval, Run, RunCommand, RunEnd, RunEvent, earlier},
     step_tracker::StepTracker,
 };
-use fmp_plan::{Action, Plan, Standing, Step, StepId};
+use fmp_plan::{Action, Plan, Standing, Step, StepId, upgrade};
 
 use super::{
     Controller, FutureEvent, RoundEnd, Simulation, Who,
@@ -40,6 +41,8 @@ pub(super) struct DoneSteps {
     /// When the plan was finished, in milliseconds since the world began. An earlier observation can't show the effect of all
     /// steps.
     until_ms: u64,
+    /// The hop of an upgrade to which the plan belonged. The next hop restarts the same units again.
+    hop: Option<String>,
 }
 
 /// A plan that a process has made and not carried out yet.
@@ -73,7 +76,8 @@ impl Simulation {
 
     fn observe_for_round(&mut self, process: Box<Process>) {
         self.act_for(&process.case);
-        let observed = Box::new(self.world.observe(&self.case.questions));
+        let mut observed = Box::new(self.world.observe(&self.case.questions));
+        process.run.leave_out_stuck_hosts(&mut observed);
         self.queue.schedule(
             self.now + 2 * latency::HALF_OBSERVATION_MS,
             FutureEvent::RoundObserved(process, observed, self.standing()),
@@ -85,7 +89,7 @@ impl Simulation {
         let (holder, host) = ("simulated".to_owned(), "desk".to_owned());
         let (pid, instance) = (self.started_processes, self.started_processes.to_string());
         let record = LeaseRecord { holder, host, pid, epoch: 0, since: 0, instance };
-        let (run, case) = (Run::new(record, approval), self.wanted.clone());
+        let (run, case) = (Run::new(record, approval).on_route(&self.wanted.route), self.wanted.clone());
         Process { run, rounds, case, lease: None, confirms_after_ms: None }
     }
 
@@ -122,6 +126,9 @@ impl Simulation {
     fn check_done_steps(&mut self, plan: &Plan, seen_ms: u64) {
         let done_steps = std::mem::take(&mut self.done_steps);
         if seen_ms < done_steps.until_ms || self.last_fault_ms.is_some_and(|fault| fault >= done_steps.since_ms) {
+            return;
+        }
+        if upgrade::hop_of(plan) != done_steps.hop.as_deref() {
             return;
         }
         // FMP cordons a Node only to drain it. So the cordon is planned again until the drain has succeeded.
@@ -261,6 +268,7 @@ impl Simulation {
         let cx = Context { epoch: record.epoch, run, texts: Arc::new(plan.texts.clone()) };
         let controller = Controller {
             process,
+            canary: Canary::new(&plan),
             plan,
             cx,
             executor,
@@ -374,7 +382,8 @@ impl Simulation {
             let done: BTreeSet<&StepId> = outcome.done.iter().chain(&outcome.already_done).collect();
             let steps = controller.plan.steps.iter().filter(|step| done.contains(&step.id));
             let done = steps.map(|step| (step.id.clone(), step.action.clone())).collect();
-            self.done_steps = DoneSteps { done, since_ms: controller.planned_ms, until_ms: self.now };
+            let hop = upgrade::hop_of(&controller.plan).map(str::to_owned);
+            self.done_steps = DoneSteps { done, since_ms: controller.planned_ms, until_ms: self.now, hop };
         }
         self.abandon_commands(who);
         self.record_round_end(RoundEnd::Carried { complete: outcome.complete(), problems });

@@ -1,8 +1,9 @@
-//! Gives the lock of a scenario the releases that later versions of Kubernetes need.
+//! Gives the lock of a scenario the releases that other versions of Kubernetes need.
 
 use fmp_core::{
     Digest, KubeVersion,
     bundle::{Entry, Kind, Lock, SourceKind},
+    upgrade::earlier_artifacts,
 };
 
 const CONTAINERD: &[&str] = &["containerd", "containerd-shim-runc-v2", "ctr"];
@@ -19,6 +20,23 @@ const RELEASES: [(u16, &[&str], &str); 5] = [
 
 /// The size of each of these programs in bytes.
 const SIZE: u64 = 2000;
+
+/// Returns the lock for a simulated upgrade to `to` of a cluster that has the lock `old`. The digests of new programs are invented.
+pub fn lock_for_upgrade(old: &Lock, to: KubeVersion) -> Lock {
+    let from = old.kubernetes().unwrap_or(to);
+    let at = |version: KubeVersion| {
+        let is_kubernetes = |entry: &&Entry| entry.name.as_str().starts_with("kube");
+        let raised =
+            old.entries().filter(is_kubernetes).map(|entry| Entry { version: version.to_string(), ..entry.clone() });
+        let lock = old.entries().cloned().chain(raised).collect();
+        if version == from { lock } else { with_releases_for(lock, version) }
+    };
+    let only = |(version, names): (KubeVersion, Vec<&str>)| {
+        let lock = at(version);
+        (version, names.iter().filter_map(|name| lock.entry(name).cloned()).collect())
+    };
+    at(to).with_earlier(earlier_artifacts(from, to).into_iter().map(only))
+}
 
 pub(super) fn with_releases_for(mut lock: Lock, kubernetes: KubeVersion) -> Lock {
     for (_, names, version) in RELEASES.into_iter().filter(|(first, ..)| *first <= kubernetes.minor) {

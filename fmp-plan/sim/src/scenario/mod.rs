@@ -28,10 +28,13 @@ mod stories;
 #[cfg(test)]
 mod survivor;
 mod topology;
+#[cfg(test)]
+mod upgrades;
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use fmp_core::{bundle::Lock, profile::Profiles, spec};
+pub use lock::lock_for_upgrade;
 pub(crate) use play::{EventObserver, SimulationResult, play_through};
 pub use play::{Report, replay, run, run_of};
 pub use shrink::shrink;
@@ -66,6 +69,8 @@ pub struct Catalog {
     profiles: Arc<Profiles>,
     lock: String,
     cases: BTreeMap<Shape, Arc<Case>>,
+    /// The cases of upgrades with several hops, by the shapes before and after them.
+    upgrades: BTreeMap<(Shape, Shape), Arc<Case>>,
     worlds: BTreeMap<Shape, World>,
     /// How long a change takes without faults, in milliseconds. The key is the kind of the change and the shapes before and
     /// after it.
@@ -80,6 +85,7 @@ impl Catalog {
             profiles: Arc::new(topology::profiles()),
             lock: lock.to_owned(),
             cases: BTreeMap::new(),
+            upgrades: BTreeMap::new(),
             worlds: BTreeMap::new(),
             duration_without_faults_ms: BTreeMap::new(),
         }
@@ -104,6 +110,23 @@ impl Catalog {
             self.cases.clear();
         }
         self.cases.insert(shape.clone(), case.clone());
+        Ok(case)
+    }
+
+    /// What a scenario wants. If its upgrade has several hops, the lock has their versions.
+    pub(crate) fn wanted(&mut self, drawn: &Drawn) -> Result<Arc<Case>, SetupError> {
+        let key = (drawn.shape.clone(), drawn.then.clone());
+        if let Some(case) = self.upgrades.get(&key) {
+            return Ok(case.clone());
+        }
+        let then = self.case(&drawn.then)?;
+        let from = drawn.shape.kubernetes.parse().unwrap_or(then.spec.kubernetes);
+        if from.minor + 1 >= then.spec.kubernetes.minor {
+            return Ok(then);
+        }
+        let lock = lock_for_upgrade(&self.case(&drawn.shape)?.lock, then.spec.kubernetes);
+        let case = Arc::new(Case::new(then.spec.clone(), Arc::new(lock))?);
+        self.upgrades.insert(key, case.clone());
         Ok(case)
     }
 

@@ -63,10 +63,10 @@ pub fn run(catalog: &mut Catalog, seed: u64) -> Result<Report, SetupError> {
 /// Fails if the scenario can't be set up, which is a mistake in the generator of scenarios.
 pub fn run_of(deck: Deck, catalog: &mut Catalog, seed: u64) -> Result<Report, SetupError> {
     let drawn = Drawn::of_deck(deck, seed);
-    let case = catalog.case(&drawn.then)?;
+    let case = catalog.wanted(&drawn)?;
     let swarm = match deck {
         Deck::First | Deck::Minors => Swarm::draw(seed, &case.spec, WINDOW_MS),
-        Deck::DayTwo | Deck::Upkeep => {
+        Deck::DayTwo | Deck::Upkeep | Deck::Route => {
             Swarm::draw_for_all(seed, &case.spec, duration_without_faults_ms(catalog, &drawn)?)
         }
         Deck::DataLoss => Swarm::draw_losses(seed, &case.spec, FAULTS_END_MS),
@@ -89,7 +89,7 @@ fn duration_without_faults_ms(catalog: &mut Catalog, drawn: &Drawn) -> Result<u6
     if let Some(known) = catalog.duration_without_faults_ms.get(&key) {
         return Ok(*known);
     }
-    let case = catalog.case(&drawn.then)?;
+    let case = catalog.wanted(drawn)?;
     let mut world = initial_world(catalog, drawn, &case)?;
     change_world_before_run(&mut world, drawn);
     let mut sim = Simulation::new(case, world, Arc::new(Swarm::default()), 0);
@@ -119,7 +119,7 @@ fn play(
     swarm: Arc<Swarm>,
     trace: Trace,
 ) -> Result<Report, SetupError> {
-    let case = catalog.case(&drawn.then)?;
+    let case = catalog.wanted(&drawn)?;
     let mut world = initial_world(catalog, &drawn, &case)?;
     add_user_changes(&mut world, &drawn, (deck, seed));
     change_world_before_run(&mut world, &drawn);
@@ -132,12 +132,14 @@ fn play(
     }
     let healed_ms = match deck {
         Deck::First | Deck::Minors | Deck::DataLoss | Deck::Rotation => FAULTS_END_MS,
-        Deck::DayTwo | Deck::Upkeep => FAULTS_END_MS.max(duration_without_faults_ms(catalog, &drawn)? * 2),
+        Deck::DayTwo | Deck::Upkeep | Deck::Route => {
+            FAULTS_END_MS.max(duration_without_faults_ms(catalog, &drawn)? * 2)
+        }
     };
     let SimulationResult { mut violations, counts, converged, rounds, trace } =
         play_through(sim, healed_ms, &mut |_| {});
     match deck {
-        Deck::First | Deck::Minors | Deck::DayTwo | Deck::Upkeep => {}
+        Deck::First | Deck::Minors | Deck::DayTwo | Deck::Upkeep | Deck::Route => {}
         Deck::DataLoss => violations.retain(Violation::concerns_data),
         Deck::Rotation => {
             violations.retain(|found| found.concerns_data() || matches!(found, Violation::QuorumTaken(_)));
@@ -264,7 +266,8 @@ pub(crate) fn play_until_converged(sim: &mut Simulation, on_event: EventObserver
         sim.begin_in(0);
     }
     let (mut rounds, mut refused, mut last) = (0, 0, None);
-    while rounds < MAX_ROUNDS && refused < 4 * MAX_ROUNDS {
+    let most_rounds = MAX_ROUNDS + 2 * (sim.case.route.hops().len() - 1);
+    while rounds < most_rounds && refused < 4 * MAX_ROUNDS {
         if !sim.tick() || sim.counts.ticks > MAX_EVENTS {
             sim.record_violation(Violation::NotConverged("it comes to no end".to_owned()));
             return (false, rounds);

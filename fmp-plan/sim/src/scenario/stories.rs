@@ -28,20 +28,20 @@ pub(super) fn simulation_with_change(shape: Shape, then: impl FnOnce(Shape) -> S
     let mut catalog = Catalog::new(LOCK);
     let then = then(shape.clone());
     let drawn = Drawn { kind: Kind::Scale, shape, then, replaced: None };
-    let case = catalog.case(&drawn.then).unwrap();
+    let case = catalog.wanted(&drawn).unwrap();
     let world = play::initial_world(&mut catalog, &drawn, &case).unwrap();
     let mut sim = Simulation::new(case, world, Arc::new(Swarm::default()), 7);
     sim.keep_trace();
     sim
 }
 
-fn plan(sim: &Simulation) -> Plan {
+pub(super) fn plan(sim: &Simulation) -> Plan {
     sim.case.plan(&sim.world.observe(&sim.case.questions)).unwrap()
 }
 
 /// Plays on until a new line of the trace contains `words`.
 #[track_caller]
-fn play_until_trace_has(sim: &mut Simulation, words: &str) {
+pub(super) fn play_until_trace_has(sim: &mut Simulation, words: &str) {
     let from = sim.trace.as_ref().map_or(0, Vec::len);
     while !sim.trace.iter().flatten().skip(from).any(|line| line.contains(words)) {
         assert!(sim.tick(), "`{words}` never came:\n{}", trace_text(sim));

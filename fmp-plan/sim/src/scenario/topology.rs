@@ -46,6 +46,8 @@ pub enum Deck {
     Rotation,
     /// The scenarios of [`Deck::First`], with any version of Kubernetes that FMP supports.
     Minors,
+    /// Upgrades from Kubernetes 1.29 to the newest version, hop by hop. Faults can begin at any time of the upgrade.
+    Route,
 }
 
 /// A scenario without its faults.
@@ -175,6 +177,7 @@ impl Drawn {
             Deck::Upkeep => {
                 Self::renewal_or_cold_start(&mut Stream::new(seed, "upkeep")).with_environment_and_disks(seed)
             }
+            Deck::Route => Self::whole_route(&mut Stream::new(seed, "route")).with_environment_and_disks(seed),
             Deck::DataLoss => Self::data_loss_scenario(&mut Stream::new(seed, "data loss")),
             Deck::Rotation => Self::complete_cluster(&mut Stream::new(seed, "rotated")),
         }
@@ -262,6 +265,13 @@ impl Drawn {
             | Kind::ColdStart => (Shape { works: works + 1, ..shape.clone() }, Shape { leaving_works: 1, ..shape }),
         };
         Self { kind, shape, then, replaced: None }
+    }
+
+    /// Draws an upgrade to the newest version.
+    fn whole_route(stream: &mut Stream) -> Self {
+        let shape = Shape { works: stream.pick(&[1, 2]).copied().unwrap_or(1), ..Shape::usual() };
+        let kubernetes = KubeVersion::KNOWN[KubeVersion::KNOWN.len() - 1];
+        Self { kind: Kind::Upgrade, then: Shape { kubernetes, ..shape.clone() }, shape, replaced: None }
     }
 
     /// Draws a cluster with so few mains that some accidents affect all of them. The cluster is complete or is being installed.

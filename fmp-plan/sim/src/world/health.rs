@@ -51,6 +51,12 @@ pub(crate) struct MachineProblems {
     /// Whether the apiserver answers but reports that it is not ready. A restart ends this.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) unready: bool,
+    /// Units whose next processes only seem to work.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) bad_programs: BTreeSet<String>,
+    /// The commands that wait for a dead disk. `None` if the disk works.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) hanging: Option<BTreeSet<String>>,
 }
 
 impl MachineProblems {

@@ -116,10 +116,15 @@ impl World {
     }
 
     /// Announces a run's epoch to one host before the run begins. The host then refuses commands of older runs. In the
-    /// simulator no command of an older run is still in progress at this moment.
+    /// simulator a command of an older run is still in progress at this moment only if it hangs.
     pub(crate) fn announce_epoch(&mut self, node: &NodeName, epoch: u64) -> Fenced {
         if let Err(why) = self.check_connection(node) {
             return Fenced::Silent(why.kind.to_string());
+        }
+        if let Some(commands) =
+            self.hosts.get(node).and_then(|host| host.ills.hanging.clone()).filter(|all| !all.is_empty())
+        {
+            return Fenced::Still(commands);
         }
         match self.hosts.get_mut(node) {
             Some(host) if host.epoch > epoch => Fenced::Overtaken(host.epoch),

@@ -9,6 +9,7 @@ mod api;
 mod authorities;
 pub mod backup;
 mod balancer;
+mod deceptive;
 mod disks;
 mod effects;
 mod etcd;

@@ -38,6 +38,7 @@ pub(crate) struct Unit {
 
 /// The process of a started unit.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own about a process")]
 pub(crate) struct Running {
     /// The unit's inputs as its start recorded them. `None` if the script that records them was missing.
     stamp: Option<Stamp>,
@@ -50,6 +51,9 @@ pub(crate) struct Running {
     /// For a kubelet: whether it has registered its Node since the start.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) registered: bool,
+    /// Whether the process only seems to work: it ends again and again, or starts no pods. Its Node stays Ready.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_bad: bool,
     /// For a client that watches the API: the value of the etcd's counter `emptied` when the client first reached the API.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) watched_etcd: Option<u32>,
@@ -137,10 +141,12 @@ impl Host {
             let is_own = |data: &Data| data_directory(&text).is_none_or(|directory| data.lies_in(directory));
             self.etcd_data = self.etcd_data.take().filter(is_own);
         }
+        let is_bad = self.ills.bad_programs.contains(name);
         let unit = self.units.entry(name.to_owned()).or_default();
         unit.loaded = unit.loaded.take().or(loaded);
         unit.held_back = held_back;
-        unit.running = (!held_back).then_some(Running { stamp, backends, secret_keys, trusted, ..Running::default() });
+        unit.running =
+            (!held_back).then_some(Running { stamp, is_bad, backends, secret_keys, trusted, ..Running::default() });
         if held_back { StartResult::HeldBack } else { StartResult::Runs }
     }
 

@@ -36,7 +36,7 @@ impl World {
         Err(Failure { effect: Effect::None, retry: Retry::Later, kind, source: None })
     }
 
-    fn node_is_ready(&self, node: &str) -> bool {
+    pub(super) fn node_is_ready(&self, node: &str) -> bool {
         self.nodes.contains_key(node) && self.why_not_ready(node, self.ready_apiservers().as_ref()).is_none()
     }
 }

@@ -42,7 +42,7 @@ impl Store {
             let (artifact, digest) = (entry.name.clone(), entry.digest);
             self.fault(digest).map(|(fault, path)| Damage { artifact, digest, path, fault })
         };
-        lock.entries().filter_map(damage).collect()
+        lock.all_entries().filter_map(damage).collect()
     }
 
     /// Checks a file and its compressed copy. If one of them is missing or damaged, returns what is wrong, and the path of this

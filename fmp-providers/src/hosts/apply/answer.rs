@@ -143,9 +143,9 @@ fn pods_that_stay(errors: &str) -> Option<(Holdup, String)> {
 fn pods_in_error(line: &str) -> Option<(Holdup, String)> {
     if let Some(rest) = line.strip_prefix("cannot delete ") {
         let (reason, pods) = rest.rsplit_once(": ")?;
-        let by = if reason.starts_with("Pods with local storage") {
+        let by = if reason.contains("Pods with local storage") {
             Holdup::LocalData
-        } else if reason.starts_with("Pods declare no controller") || reason.ends_with(" not found") {
+        } else if reason.contains("declare no controller") || reason.ends_with(" not found") {
             // `daemonsets.apps "NAME" not found` means that the DaemonSet of these pods was deleted.
             Holdup::Unmanaged
         } else {
@@ -153,11 +153,8 @@ fn pods_in_error(line: &str) -> Option<(Holdup, String)> {
         };
         return Some((by, pods.to_owned()));
     }
-    if !line.contains(": global timeout reached: ") {
-        return None;
-    }
     // kubectl repeats an eviction only while the API says that a budget does not allow it.
-    let by = if line.starts_with("error when evicting pods/") {
+    let by = if line.starts_with("error when evicting pods/") && line.contains(": global timeout reached: ") {
         Holdup::Budget
     } else if line.starts_with("error when waiting for pod ") {
         Holdup::Slow
@@ -168,4 +165,18 @@ fn pods_in_error(line: &str) -> Option<(Holdup, String)> {
     let mut quoted = line.split('"').skip(1).step_by(2);
     let name = quoted.next()?;
     Some((by, quoted.next().map_or_else(|| name.to_owned(), |namespace| format!("{namespace}/{name}"))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The recordings are of kubectl 1.29. These texts are from `filters.go` and `drain.go` in `k8s.io/kubectl` 0.37.3.
+    #[test]
+    fn the_errors_of_a_newer_kubectl_are_understood() {
+        let unmanaged = "cannot delete Pods that declare no controller (use --force to override): default/alone";
+        assert_eq!(pods_in_error(unmanaged), Some((Holdup::Unmanaged, "default/alone".to_owned())));
+        let slow = r#"error when waiting for pod "web" in namespace "default" to terminate: context deadline exceeded"#;
+        assert_eq!(pods_in_error(slow), Some((Holdup::Slow, "default/web".to_owned())));
+    }
 }

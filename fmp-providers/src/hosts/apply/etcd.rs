@@ -53,7 +53,8 @@ pub(super) async fn save(
         SavedForm::Backup => "backup",
         SavedForm::Snapshot => "snapshot",
     };
-    let words = [form, before.snapshot(), unit::BACKUP, BACKUP_NOTE];
+    let [etcd, apiserver] = [unit::ETCD, unit::APISERVER].map(fmp_core::paths::start_record);
+    let words = [form, before.snapshot(), unit::BACKUP, BACKUP_NOTE, &etcd, &apiserver];
     match work.run(work.named(main)?, SAVE, &words, Input::Empty).await {
         // Adding a member may be the fix for this main's problem, so a failed snapshot does not block the change.
         Err(failure) if before == RiskyChange::Members && failure.retry == Retry::Never && is_of_the_main(&failure) => {

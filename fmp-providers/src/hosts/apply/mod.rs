@@ -29,15 +29,16 @@ mod volumes;
 #[cfg(test)]
 mod tests;
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use fmp_bundle::Store;
 use fmp_core::{Digest, NodeName, Secret, profile::Directories};
-use fmp_exec::{Applied, Context, Effect, Failure, FailureKind, Retry};
+use fmp_exec::{Applied, Context, Effect, Failure, FailureKind, Retry, limits::command_limit_ms};
 use fmp_plan::action::{Action, Before, Evict, MemberBefore, UnitBefore};
+use tokio::time::timeout;
 
 use self::{delivery::Deliveries, load::ApiLoad, volumes::VolumeIdentity};
-use super::{HostCredentials, Managed, Packing, SUM};
+use super::{HostCredentials, Managed, Pace, Packing, SUM};
 use crate::transport::{Input, Output, TransportError, quote};
 
 const EPOCH: &str = include_str!("../../epoch.sh");
@@ -69,8 +70,21 @@ pub(super) struct Work<'a> {
     pub(super) now: i64,
 }
 
-/// Carries out the action of a step.
-pub(super) async fn apply(work: Work<'_>, action: &Action) -> Result<Applied, Failure> {
+/// Carries out the action of a step, and gives up if its host hangs. The command may then go on, and keeps the host's lock.
+pub(super) async fn apply_in_time(work: Work<'_>, action: &Action) -> Result<Applied, Failure> {
+    let pace = work.host().map_or(Pace::Own, |(_, host)| host.pace);
+    let limit = pace.time_limit(Duration::from_millis(command_limit_ms(action)));
+    timeout(limit, Box::pin(apply(work, action))).await.unwrap_or_else(|_| {
+        let kind = FailureKind::Other(format!(
+            "its command has not ended after {} minutes; look for a dead disk with `dmesg`, and for the command with `ls \
+             /run/fmp/running`",
+            limit.as_secs() / 60
+        ));
+        Err(Failure { effect: Effect::MayHaveHappened, retry: Retry::Never, kind, source: None })
+    })
+}
+
+async fn apply(work: Work<'_>, action: &Action) -> Result<Applied, Failure> {
     match action {
         Action::CreateMachine { .. } | Action::StartMachine => Err(permanent_failure("a host can't create machines")),
         Action::EstablishTrust { items } => trust::establish(work, items).await,

@@ -13,6 +13,13 @@ api() { kubectl --kubeconfig="$config" --server=https://127.0.0.1:6443 --request
 
 patch() { api patch node "$node" --type=merge -p "$1" >/dev/null || exit 1; }
 
+# has_ending_pods: whether a pod on the node is still within its grace period. Its deletionTimestamp is the end of this period.
+has_ending_pods() {
+    ends=$(api get pods --all-namespaces "--field-selector=spec.nodeName=$node" \
+        -o 'jsonpath={range .items[*]}{.metadata.deletionTimestamp}{"\n"}{end}' 2>/dev/null | sort | tail -n 1)
+    [ -n "$ends" ] && [ "$(date -d "$ends" +%s)" -gt "$(date +%s)" ]
+}
+
 lock -s
 # In a JSONPath, a dot in a name needs a backslash.
 dotted=$(printf '%s' "$label" | sed 's/\./\\./g')
@@ -37,7 +44,16 @@ case $how in
         printf 'draining\t%s\n' "$node"
         set --
         [ "$evict" != all ] || set -- --delete-emptydir-data --force
-        api drain "$node" --ignore-daemonsets --timeout=120s "$@" >/dev/null || exit 1
+        # Pods get their whole grace period, but at most an hour.
+        attempts=30
+        until errors=$(api drain "$node" --ignore-daemonsets --timeout=120s "$@" 2>&1 >/dev/null); do
+            attempts=$((attempts - 1))
+            case $attempts:$errors in
+                [1-9]*'error when waiting for pod '*) has_ending_pods && lock -s && unlock && continue ;;
+            esac
+            printf '%s\n' "$errors" >&2
+            exit 1
+        done
         # Taking the lock again ends the script if a newer run has begun. The label is set only on a Node that FMP has cordoned.
         lock -s
         case $state in true/?*) patch "{\"metadata\":{\"labels\":{\"$label\":\"$drained\"}}}" ;; esac

@@ -74,3 +74,26 @@ async fn steps_that_talk_to_the_api_run_at_the_same_time_and_are_spread_over_the
     let at = |host: &str| lab.file_names("begun").iter().filter(|name| name.starts_with(host)).count();
     assert_eq!((at("a-"), at("b-")), (STEPS / 2, STEPS / 2), "{:?}", lab.file_names("begun"));
 }
+
+/// The error is that of `fixtures/kubectl/drains.txt`. The drain succeeds at its third attempt.
+#[tokio::test]
+async fn a_drain_waits_for_pods_as_long_as_their_grace_period_lasts() {
+    for (end_of_period, is_drained) in [("+1 hour", true), ("-1 minute", false)] {
+        let lab = Lab::new();
+        let kubectl = format!(
+            r#"case "$*" in
+                *' get node '*) printf true/true ;;
+                *' get pods '*) echo && date -u -d '{end_of_period}' +%FT%TZ ;;
+                *' drain '*) [ "$(grep -c ' drain ' "$FMP_ROOT/calls")" = 3 ] && exit
+                    echo 'error when waiting for pod "web" in namespace "default" to terminate: global timeout reached: 6s' >&2
+                    exit 1 ;;
+            esac"#
+        );
+        lab.add_program("kubectl", &kubectl);
+        let drain = Action::DrainNode { node: "work-1".parse().unwrap(), evict: fmp_plan::action::Evict::Replaceable };
+        match lab.apply_to_cluster(drain).await {
+            Ok(applied) => assert!(is_drained && applied == Applied::Done),
+            Err(failure) => assert!(!is_drained && failure.to_string().contains("default/web"), "{failure}"),
+        }
+    }
+}

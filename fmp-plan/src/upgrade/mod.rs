@@ -1,0 +1,131 @@
+//! Makes the plan for the hop of an upgrade that comes next. Without an upgrade this is the plan for the wanted state.
+//!
+//! A hop begins only after the hop before it has no steps left. So everything that a version needs, such as rights in the API, exists
+//! before this version starts.
+
+mod position;
+
+use std::sync::Arc;
+
+use fmp_core::{
+    manifest::Unread,
+    observed::{Details, Observed},
+    role::{self, LowerError, Lowered},
+    spec::Spec,
+    upgrade::{Hop, Part, Route},
+};
+
+use self::position::Position;
+use crate::{
+    Inputs, Plan,
+    plan::Note,
+    safety::{EtcdReleases, begins_minor_upgrade},
+};
+
+const SUBJECT_OF_NOTES: &str = "upgrade";
+
+/// The wanted state of a cluster, and the route to it.
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub struct Goal<'a> {
+    /// The parsed `cluster.toml`.
+    pub spec: &'a Spec,
+    /// The route to this specification.
+    pub route: &'a Route,
+    /// Files in folders of manifests that could not be read.
+    pub unread: &'a Unread,
+}
+
+/// The plan for one hop of a route.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HopPlan {
+    /// The position of the hop in [`Route::hops`].
+    pub hop: usize,
+    /// Whether no unit has the version of this hop yet.
+    pub begins_hop: bool,
+    /// The plan.
+    pub plan: Plan,
+}
+
+impl<'a> Goal<'a> {
+    /// Collects the inputs of plans that do not depend on an observation.
+    pub const fn new(spec: &'a Spec, route: &'a Route, unread: &'a Unread) -> Self {
+        Self { spec, route, unread }
+    }
+
+    /// Makes the next plan on the route.
+    ///
+    /// # Errors
+    /// The bundle lacks a program or an image that the cluster needs.
+    pub fn plan(self, observed: &Observed, details: &Details) -> Result<HopPlan, LowerError> {
+        self.plan_from(observed, details, |hop, spec| {
+            role::lower(spec, &self.route.hops()[hop].lock, observed).map(Arc::new)
+        })
+    }
+
+    /// Like [`plan`](Self::plan), for a caller that keeps wanted resources. `lower` gets the position and the specification of a hop.
+    ///
+    /// # Errors
+    /// The errors of `lower`.
+    pub fn plan_from(
+        self,
+        observed: &Observed,
+        details: &Details,
+        lower: impl Fn(usize, &Spec) -> Result<Arc<Lowered>, LowerError>,
+    ) -> Result<HopPlan, LowerError> {
+        let hops = self.route.hops();
+        let running = position::etcd_releases(self.spec, hops, observed, details);
+        let Position { reached, is_complete } = position::position(self.spec, hops, observed, &running);
+        let plan_for = |hop: usize| -> Result<HopPlan, LowerError> {
+            let spec = hops[hop].spec(self.spec);
+            let Lowered { desired, waiting } = &*lower(hop, &spec)?;
+            let inputs = Inputs { spec: &spec, bundle: self.route.bundle(), desired, silent: waiting, observed };
+            let etcd = EtcdReleases { wanted: hops[hop].etcd().to_owned(), running: running.clone() };
+            let mut plan = crate::plan_with_etcd(inputs, self.unread, &etcd);
+            if hops.len() > 1 && !(hop == hops.len() - 1 && hop == reached && is_complete) {
+                plan.notes.splice(0..0, notes(hops, hop));
+            }
+            // A cluster may be one minor version older than the first hop.
+            let begins_hop = hop > reached || (hop == 0 && hops.len() > 1 && begins_minor_upgrade(&spec, observed));
+            Ok(HopPlan { hop, begins_hop, plan })
+        };
+        let Some(next_hop) = hops.get(reached + 1).filter(|_| is_complete) else { return plan_for(reached) };
+        // The plan for the present hop would undo what an interrupted run has prepared for the next one, such as a drain.
+        if position::is_delivered(self.spec, next_hop, observed) {
+            let next = plan_for(reached + 1)?;
+            if next.plan.waiting.is_empty() {
+                return Ok(next);
+            }
+        }
+        let present = plan_for(reached)?;
+        if present.plan.steps.is_empty() { plan_for(reached + 1) } else { Ok(present) }
+    }
+}
+
+/// The notes that tell a reviewer where the plan for the hop `at` is on the route.
+fn notes(hops: &[Hop], at: usize) -> Vec<Note> {
+    let last = hops.len() - 1;
+    let whole = format!("from {} to {}", hops[0].control_plane, hops[last].control_plane);
+    let this = match at {
+        0 => format!("{last} hops {whole} follow after this plan"),
+        _ => format!("hop {at} of {last} {whole}: {}", describe(&hops[at - 1], &hops[at])),
+    };
+    let later: Vec<String> = hops[at..].windows(2).map(|pair| describe(&pair[0], &pair[1])).collect();
+    let later = (!later.is_empty()).then(|| format!("later plans: {}", later.join("; ")));
+    [this].into_iter().chain(later).map(|what| Note { about: SUBJECT_OF_NOTES.to_owned(), what }).collect()
+}
+
+/// The hop to which `plan` belongs, in words. `None` if the plan is not part of an upgrade with several hops.
+pub fn hop_of(plan: &Plan) -> Option<&str> {
+    plan.notes.iter().find(|note| note.about == SUBJECT_OF_NOTES).map(|note| note.what.as_str())
+}
+
+/// What `hop` changes in a cluster that has the versions of `before`, such as `etcd 3.5.36 to 3.6.17`.
+pub fn describe(before: &Hop, hop: &Hop) -> String {
+    match hop.part {
+        Part::ControlPlane => format!("control plane {} to {}", before.control_plane, hop.control_plane),
+        Part::Etcd => format!("etcd {} to {}", before.etcd(), hop.etcd()),
+        _ => format!("nodes {} to {}", before.kubelets, hop.kubelets),
+    }
+}

@@ -1,0 +1,121 @@
+//! Finds out from an observation how far a cluster has come on the route of its upgrade.
+//!
+//! Nothing records this. The paths of the programs that units run, or would start, show it.
+
+use std::collections::BTreeMap;
+
+use fmp_core::{
+    observed::{Details, Fact, Host, Observed},
+    paths::{STORE, kubernetes_path, kubernetes_version, store_path, unit_file},
+    spec::{Role, Spec},
+    upgrade::{Hop, Part},
+};
+
+use crate::safety::release_numbers;
+
+const CONTROL_PLANE: [&str; 3] = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"];
+const NODES: [&str; 2] = ["kubelet", "kube-proxy"];
+
+/// How far a cluster has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Position {
+    /// The last hop whose version a unit runs, or would start.
+    pub(super) reached: usize,
+    /// Whether no program on a host that answers is older than this hop wants it.
+    pub(super) is_complete: bool,
+}
+
+/// Returns the position of a cluster on `hops`. A cluster without a control plane is installed in the wanted version at once.
+pub(super) fn position(spec: &Spec, hops: &[Hop], observed: &Observed, etcd: &BTreeMap<String, String>) -> Position {
+    let last = hops.len() - 1;
+    if last == 0 || !may_have_control_plane(spec, observed) {
+        return Position { reached: last, is_complete: true };
+    }
+    // For each program that was seen: the first hop that wants this version, and the first hop that wants a later one.
+    let mut seen: Vec<(usize, usize)> = Vec::new();
+    let first = |is: &dyn Fn(&Hop) -> bool| hops.iter().position(is);
+    for host in spec.nodes.keys().filter_map(|node| observed.host(node)) {
+        for program in CONTROL_PLANE.into_iter().chain(NODES) {
+            let wanted = |hop: &Hop| if NODES.contains(&program) { hop.kubelets } else { hop.control_plane }.minor;
+            for version in paths_of(host, program).filter_map(|path| kubernetes_version(path, program)) {
+                let (own, later) =
+                    (first(&|hop| wanted(hop) >= version.minor), first(&|hop| wanted(hop) > version.minor));
+                seen.push((own.unwrap_or(last), later.unwrap_or(hops.len())));
+            }
+        }
+    }
+    let mains = spec.mains().filter_map(|(main, _)| observed.host(main));
+    let named = mains.flat_map(|host| paths_of(host, "etcd")).filter_map(|path| etcd_at(hops, path));
+    // etcd may have a later release than the bundle names for this control plane. That says nothing about the hops in between.
+    let control_plane = hops[seen.iter().map(|(own, _)| *own).max().unwrap_or(0)].control_plane;
+    for release in named.chain(etcd.values().map(String::as_str)) {
+        let later = first(&|hop| release_numbers(hop.etcd()) > release_numbers(release));
+        seen.push((
+            first(&|hop| hop.etcd() == release && hop.control_plane <= control_plane).unwrap_or(0),
+            later.unwrap_or(hops.len()),
+        ));
+    }
+    let reached = seen.iter().map(|(own, _)| *own).max().unwrap_or(0);
+    Position { reached, is_complete: seen.iter().all(|(_, later)| reached < *later) }
+}
+
+fn may_have_control_plane(spec: &Spec, observed: &Observed) -> bool {
+    spec.mains().any(|(main, _)| match observed.hosts.get(main) {
+        Some(Fact::Known(host)) => CONTROL_PLANE.iter().any(|program| paths_of(host, program).next().is_some()),
+        Some(Fact::Absent) => false,
+        Some(Fact::Unknown(_)) | None => true,
+    })
+}
+
+/// The path of `program` that its unit runs, and the path that the unit's file names.
+fn paths_of<'a>(host: &'a Host, program: &'a str) -> impl Iterator<Item = &'a str> {
+    let named =
+        host.files.get(&unit_file(&format!("{program}.service"))).and_then(|file| file.known()?.text.as_deref());
+    let named = named.into_iter().flat_map(|text| text.split(|c: char| c.is_whitespace() || c == '='));
+    running_path(host, program).into_iter().chain(named.filter(move |word| is_path_of(word, program)))
+}
+
+fn running_path<'a>(host: &'a Host, program: &str) -> Option<&'a str> {
+    let stamp = host.units.get(&format!("{program}.service"))?.known()?.stamp.as_ref()?;
+    stamp.0.keys().map(String::as_str).find(|path| is_path_of(path, program))
+}
+
+fn is_path_of(path: &str, program: &str) -> bool {
+    path.starts_with(STORE) && path.rsplit('/').next() == Some(program)
+}
+
+/// The release of the etcd at `path`, if a hop has it.
+fn etcd_at<'a>(hops: &'a [Hop], path: &str) -> Option<&'a str> {
+    hops.iter().find(|hop| path_of(hop, Part::Etcd).is_some_and(|own| own == path)).map(Hop::etcd)
+}
+
+/// The path of the main program of `part` in `hop`.
+fn path_of(hop: &Hop, part: Part) -> Option<String> {
+    let digest = |name| hop.lock.entry(name).map(|entry| entry.digest);
+    match part {
+        Part::ControlPlane => Some(kubernetes_path(&digest("kube-apiserver")?, hop.control_plane, "kube-apiserver")),
+        Part::Nodes => Some(kubernetes_path(&digest("kubelet")?, hop.kubelets, "kubelet")),
+        Part::Etcd => Some(store_path(&digest("etcd")?, "etcd")),
+        _ => None,
+    }
+}
+
+/// Whether a host has received the main program of `hop`. Then a run has begun this hop, although no unit shows it yet.
+pub(super) fn is_delivered(spec: &Spec, hop: &Hop, observed: &Observed) -> bool {
+    let Some(path) = path_of(hop, hop.part) else { return false };
+    let mut hosts = spec.nodes.keys().filter_map(|node| observed.host(node));
+    hosts.any(|host| matches!(host.files.get(&path), Some(Fact::Known(_))))
+}
+
+/// The release of each etcd member by its peer URL. For a member that does not report it, the path of its program may show it.
+pub(super) fn etcd_releases(
+    spec: &Spec,
+    hops: &[Hop],
+    observed: &Observed,
+    details: &Details,
+) -> BTreeMap<String, String> {
+    let by_path = spec.of_role(Role::Main).filter_map(|(main, node)| {
+        Some((node.peer_url(), etcd_at(hops, running_path(observed.host(main)?, "etcd")?)?.to_owned()))
+    });
+    by_path.chain(details.etcd_versions.clone()).collect()
+}
