@@ -71,3 +71,23 @@ fn is_needed_by_all_pods(webhook: &Value) -> bool {
         && webhook["matchConditions"].as_array().is_none_or(Vec::is_empty)
         && webhook["rules"].as_array().into_iter().flatten().any(matches)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::{super::script::List, *};
+
+    /// The answers are recorded from Kubernetes 1.35.12. Three further webhooks have no endpoints either, but may be ignored, have a
+    /// selector, or are for Services.
+    #[test]
+    fn a_webhook_for_all_pods_needs_endpoints_on_two_nodes() {
+        let List { items } = serde_json::from_str(include_str!("../../../fixtures/kubectl/webhooks.json")).unwrap();
+        let endpoints = include_str!("../../../fixtures/kubectl/endpoints.txt");
+        let without_endpoints = [
+            "the webhook gone.example.org refuses all pods, because its Service default/gone has no ready endpoint",
+            "the webhook single.example.org refuses all pods, because its Service default/one has no ready endpoint",
+        ];
+        assert_eq!(judge(&items, endpoints), without_endpoints);
+        let on_one_node = judge(&items, &endpoints.replace("true@work-2", "false@work-2"));
+        assert!(on_one_node[2].starts_with("the webhook spread.example.org runs only on work-1"), "{on_one_node:?}");
+    }
+}

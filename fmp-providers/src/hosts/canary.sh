@@ -70,8 +70,8 @@ while :; do
     fi
     seconds
     if [ "$seconds" -ge $((begun + limit)) ]; then
-        [ -z "$created" ] || last="$last; $(api get events -n kube-system "--field-selector=involvedObject.name=$pod" \
-            -o 'jsonpath={.items[-1:].message}' 2>/dev/null)"
+        [ -z "$created" ] || ! event=$(api get events -n kube-system "--field-selector=involvedObject.name=$pod" \
+            -o 'jsonpath={.items[-1:].message}' 2>/dev/null) || last="$last; $event"
         printf 'fmp\t%s\n' "$(printf '%s' "$last" | tr '\n' ' ')"
         exit 0
     fi
