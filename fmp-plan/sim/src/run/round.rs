@@ -9,6 +9,7 @@ use std::{
 use fmp_core::{
     NodeName,
     observed::Observed,
+    paths::unit::KUBELET,
     resource::{Effect, Resource, Scope},
 };
 use fmp_exec::{
@@ -131,13 +132,15 @@ impl Simulation {
         if upgrade::hop_of(plan) != done_steps.hop.as_deref() {
             return;
         }
-        // FMP cordons a Node only to drain it. So the cordon is planned again until the drain has succeeded.
-        let drains = |node: &NodeName, step: &Step| {
-            matches!(&step.action, Action::DrainNode { node: other, .. } if other == node)
-                && !done_steps.done.contains_key(&step.id)
+        // FMP cordons and drains a Node only for a later step. So both are planned again until this step has succeeded.
+        let is_left = |node: &NodeName, step: &Step| {
+            let needs_drain = step.action.starts() == Some(KUBELET) || matches!(step.action, Action::DrainNode { .. });
+            needs_drain && step.node() == Some(node) && !done_steps.done.contains_key(&step.id)
         };
         let is_half = |step: &Step| match &step.action {
-            Action::CordonNode { node } => plan.steps.iter().any(|step| drains(node, step)),
+            Action::CordonNode { node } | Action::DrainNode { node, .. } => {
+                plan.steps.iter().any(|step| is_left(node, step))
+            }
             // Each plan that changes etcd's members has this step, and it does nothing if the last snapshot is recent.
             Action::SaveEtcd { .. } => true,
             _ => false,
