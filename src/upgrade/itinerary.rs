@@ -16,7 +16,7 @@ use fmp_plan::{
 
 use crate::{Cluster, Result};
 
-/// Seconds that a hop takes for each main or node, as on the local machines with an application whose pods end at once.
+/// Seconds that a hop takes for each main or node, roughly as on the local machines if pods end at once.
 const SECONDS_FOR_MAIN: u64 = 20;
 const SECONDS_FOR_NODE: u64 = 15;
 

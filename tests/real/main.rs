@@ -117,6 +117,7 @@ const CHECKS: &[Check] = &[
         minutes: 90,
         run: upgrade::run_with_interruptions,
     },
+    Check { name: "real_full_route", begin: Begin::Nothing, minutes: 90, run: upgrade::run_route },
     Check { name: "real_full_earlier_release", begin: Begin::Nothing, minutes: 120, run: earlier_release::run },
     Check { name: "real_full_bad_programs", begin: Begin::InSync, minutes: 20, run: bad_programs::run },
     Check { name: "real_full_reboots", begin: Begin::InSync, minutes: 20, run: power::reboots },
