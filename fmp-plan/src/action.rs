@@ -137,7 +137,7 @@ pub enum Action {
         peer_url: String,
     },
     /// Saves the state of etcd on a main, before a change that can't be undone. If the state was saved for such a change only
-    /// minutes ago, nothing is done.
+    /// minutes ago, and neither etcd nor the apiserver has started since, nothing is done.
     SaveEtcd {
         /// The main that saves the state of its member, and keeps it.
         main: NodeName,

@@ -138,8 +138,7 @@ pub struct Disruption {
 pub enum Budget {
     /// For steps that interrupt the control plane on a main (its voter, apiserver or controllers): one main at a time.
     Mains,
-    /// For steps that interrupt only the pods of a node, main or work node: a tenth of the work nodes, at least one, at a
-    /// time.
+    /// For steps that interrupt only the pods of a node, main or work node: as many nodes at a time as may be away.
     Works,
 }
 
