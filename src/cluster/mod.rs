@@ -182,7 +182,7 @@ impl Cluster {
         planned.map_err(|cause| Error::no_plan(&cause))
     }
 
-    /// The hop whose versions the cluster has, or is getting.
+    /// The last hop that FMP has begun on this cluster. It may be unfinished.
     pub(crate) fn present_hop(&self, observed: &Observation) -> Result<Hop> {
         let planned = self.plan_hop(observed)?;
         Ok(self.route()?.hops()[planned.hop.saturating_sub(planned.begins_hop.into())].clone())

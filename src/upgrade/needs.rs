@@ -75,7 +75,7 @@ fn missing_versions(
     })
 }
 
-/// Reports a manifest whose API the `target` lacks, as soon as the `present` version serves its successor.
+/// Reports a manifest that uses an API which `target` has removed. It does so only if `present` already serves the new API.
 fn removed_api(key: &str, manifest: &Tree, present: KubeVersion, target: KubeVersion) -> Option<String> {
     let api = manifest.get("apiVersion")?.text()?;
     let (_, minor, successor, since) = REMOVED_APIS.into_iter().find(|(removed, ..)| *removed == api)?;

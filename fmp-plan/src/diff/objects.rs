@@ -70,8 +70,8 @@ pub(super) fn uncordon_forgotten_nodes(sides: Sides<'_>, deltas: &mut [Delta]) {
     }
 }
 
-/// Uncordons nodes whose drain was not finished and can't go on with this plan. Nothing else was changed on them, so they can take
-/// pods while they wait. `free` returns the nodes whose kubelets are not blocked.
+/// Uncordons nodes whose drain was not finished and can't go on with this plan. FMP has changed nothing else on them, so the
+/// scheduler may place pods there. `free` returns the nodes whose kubelets are not blocked.
 pub(crate) fn release_waiting_nodes(
     sides: Sides<'_>,
     deltas: &mut [Delta],

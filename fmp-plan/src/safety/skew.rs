@@ -228,7 +228,7 @@ impl Versions {
         if part.is_on_work_nodes() { self.wanted_on_nodes.minor } else { self.wanted.minor }
     }
 
-    /// Returns a condition to wait for if an upgrade would begin while no apiserver answers. Nobody could save etcd's state or check
+    /// Returns a condition to wait for if an upgrade would begin while no apiserver answers. FMP could not save etcd's state or check
     /// the cluster first. So the apiservers start in their present version, and the upgrade begins with a later plan.
     pub(crate) fn waits_for_api(&self) -> Option<String> {
         let apiservers = self.versions_of(Part::Apiserver).filter_map(|(_, fact)| fact.known());

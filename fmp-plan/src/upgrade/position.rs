@@ -19,7 +19,7 @@ const NODES: [&str; 2] = ["kubelet", "kube-proxy"];
 /// How far a cluster has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Position {
-    /// The last hop whose version a unit runs, or would start.
+    /// The last hop whose program is running on a host, or is named in a unit file.
     pub(super) reached: usize,
     /// Whether no program on a host that answers is older than this hop wants it.
     pub(super) is_complete: bool,
