@@ -109,7 +109,7 @@ async fn an_upgrade_needs_room_for_the_programs_of_all_hops() {
     fs::write(files.lock_path(), lock_for_upgrade(old.lock(), "1.37.3".parse().unwrap()).render()).unwrap();
     let cluster = Cluster::open(files).unwrap();
     let mut observed = cluster.observe(QuestionSet::Plan).await.unwrap();
-    let plan = cluster.plan(&observed).unwrap();
+    let plan = cluster.plan_hop(&observed).unwrap();
     assert_eq!(fmp::upgrade::obstacles(&cluster, &observed, &plan).await.unwrap(), None);
 
     // The first hop brings nothing to a work node.

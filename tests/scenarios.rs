@@ -17,6 +17,8 @@ use std::{
 use fmp::{core::bundle::Lock, sim::scenario::lock_for_upgrade};
 use tempfile::TempDir;
 
+const APPLY: [&str; 2] = ["apply", "--yes"];
+
 fn fixtures() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures")
 }
@@ -70,6 +72,12 @@ impl StoryRun {
                 fs::rename(self.path_of(from), to).unwrap();
             }
             ["remove", name] => fs::remove_file(self.path_of(name)).unwrap(),
+            ["bundle"] => _ = fs::copy(fixtures().join("bundle.lock"), self.path_of("bundle.lock")).unwrap(),
+            ["release", from, "becomes", to] => {
+                let text = fs::read_to_string(self.path_of("bundle.lock")).unwrap();
+                fs::write(self.path_of("bundle.lock"), text.replace(&format!("\"{from}\""), &format!("\"{to}\"")))
+                    .unwrap();
+            }
             ["bundle", name] => {
                 _ = fs::copy(fixtures().join(format!("bundle-{name}.lock")), self.path_of("bundle.lock")).unwrap();
             }
@@ -99,8 +107,30 @@ impl StoryRun {
     }
 
     fn run_with_exit_code(&mut self, command: &[&str], code: &str) -> Result<String, String> {
+        let planned = (command == APPLY).then(|| self.fmp(&["plan"]).0);
         let (ended, printed) = self.fmp(command);
-        if ended.to_string() == code { Ok(printed) } else { Err(format!("it ended with {ended}:\n{}", self.said)) }
+        if ended.to_string() != code {
+            return Err(format!("it ended with {ended}:\n{}", self.said));
+        }
+        match planned {
+            Some(planned) => self.check_refusal(planned, ended)?,
+            None if command == ["plan"] && ended != 0 => {
+                let mut twin = Self::new(&self.story);
+                copy(self.folder.path(), twin.folder.path());
+                let (applied, _) = twin.fmp(&APPLY);
+                twin.check_refusal(ended, applied)?;
+            }
+            None => {}
+        }
+        Ok(printed)
+    }
+
+    /// Checks that `fmp plan` exits with 3 exactly if the `fmp apply` after it does so before its first step.
+    fn check_refusal(&self, planned: i32, applied: i32) -> Result<(), String> {
+        if (planned == 3) == (applied == 3 && !self.said.contains("carrying out ")) {
+            return Ok(());
+        }
+        Err(format!("`plan` ended with {planned}, and `apply --yes` with {applied}:\n{}", self.said))
     }
 
     fn check_output(&self, words: &[&str]) -> Result<(), String> {

@@ -49,6 +49,7 @@ mod shortened;
 pub mod spec;
 pub mod text;
 pub mod tree;
+pub mod updates;
 pub mod upgrade;
 mod version;
 

@@ -161,6 +161,12 @@ pub const CONTAINERD_CONFIG: &str = "/etc/fmp/containerd.toml";
 /// The script that records which files a unit read when it started.
 pub const STAMP: &str = "/opt/fmp/libexec/stamp.sh";
 
+/// The file in which a host lists what its operating system [waits for](crate::updates). An observation brings it up to date.
+pub const UPDATES: &str = "/run/fmp/updates";
+
+/// The file that says that a host needs a reboot. Packages of Debian create it; on other systems people can.
+pub const REBOOT_REQUIRED: &str = "/run/reboot-required";
+
 /// The folder with the records of [`STAMP`], one file for each unit.
 pub const STAMPS: &str = "/run/fmp/stamp";
 

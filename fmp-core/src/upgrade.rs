@@ -149,6 +149,11 @@ impl Route {
         &self.hops
     }
 
+    /// Whether the wanted state is the only hop.
+    pub const fn is_direct(&self) -> bool {
+        self.hops.len() == 1
+    }
+
     /// The digest of the whole lock.
     pub const fn bundle(&self) -> Digest {
         self.bundle

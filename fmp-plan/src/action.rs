@@ -191,6 +191,20 @@ pub enum Action {
         /// The repository or the files that the packages come from.
         from: PackagesFrom,
     },
+    /// Updates installed packages of the operating system, and marks the host as waiting for a reboot.
+    UpdatePackages {
+        /// The package manager of the host.
+        manager: Manager,
+        /// The new version of each package. A package that was removed, or that has a later version already, stays as it is.
+        versions: BTreeMap<Arc<str>, Arc<str>>,
+        /// The repository or the files that the packages come from.
+        from: PackagesFrom,
+    },
+    /// Reboots a host, if it still waits for a reboot.
+    Reboot {
+        /// The full names of the units that the cluster needs back from this host.
+        units: Vec<Arc<str>>,
+    },
     /// Creates a file system on a disk or on a volume group. Each disk must be empty, or an earlier run must have begun this
     /// very action on it.
     MakeVolume {

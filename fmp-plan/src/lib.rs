@@ -22,6 +22,7 @@ mod snapshot;
 pub mod step;
 #[cfg(test)]
 mod testing;
+pub mod updates;
 pub mod upgrade;
 
 pub use action::{Action, ActionKind};
@@ -44,9 +45,9 @@ pub use snapshot::without_snapshot;
 pub use step::{Step, StepId};
 
 use crate::{
-    diff::{Delta, Extra, Sides, TrustMap, Work},
+    diff::{Delta, Extra, Release, Sides, TrustMap, Work},
     plan::{Basis, Waiting},
-    safety::{EtcdObstacle, EtcdReleases},
+    safety::EtcdObstacle,
     step::Budget,
 };
 
@@ -73,10 +74,10 @@ pub fn plan(inputs: Inputs<'_>) -> Plan {
 /// Makes a plan like [`plan()`]. `unread` lists files in folders of manifests that contain no object or are not read. An
 /// object whose manifest may have been in such a file is not deleted.
 pub fn plan_with(inputs: Inputs<'_>, unread: &Unread) -> Plan {
-    plan_with_etcd(inputs, unread, &EtcdReleases::default())
+    plan_with_release(inputs, unread, &Release::default())
 }
 
-fn plan_with_etcd(inputs: Inputs<'_>, unread: &Unread, etcd: &EtcdReleases) -> Plan {
+fn plan_with_release(inputs: Inputs<'_>, unread: &Unread, release: &Release) -> Plan {
     let Inputs { spec, bundle, observed, .. } = inputs;
     let foreign = safety::foreign(spec, inputs.desired, observed);
     let mut plan = Plan {
@@ -96,16 +97,16 @@ fn plan_with_etcd(inputs: Inputs<'_>, unread: &Unread, etcd: &EtcdReleases) -> P
         texts: std::collections::BTreeMap::new(),
     };
     if plan.waiting.is_empty() {
-        fill_plan(&mut plan, inputs, unread, etcd);
+        fill_plan(&mut plan, inputs, unread, release);
     }
     plan::format1::say_why(&mut plan);
     plan
 }
 
-fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread, etcd: &EtcdReleases) {
+fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread, release: &Release) {
     let Inputs { spec, desired, silent, observed, .. } = inputs;
     let trust = TrustMap::new(spec, desired, observed);
-    let sides = Sides { spec, desired, observed, trust: &trust };
+    let sides = Sides { spec, desired, observed, trust: &trust, release };
     match safety::judge_settings(spec, desired, observed) {
         Ok(consents) => plan.consents.extend(consents),
         Err(refused) => {
@@ -115,7 +116,7 @@ fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread, etcd: &EtcdRe
     }
     let mut deltas = diff::differences(sides);
     let versions = safety::Versions::new(spec, desired, observed);
-    let postponed = match judge_versions(sides, &versions, etcd, &mut deltas) {
+    let postponed = match judge_versions(sides, &versions, &mut deltas) {
         Ok(postponed) => postponed,
         Err(refused) => return plan.waiting.push(refused),
     };
@@ -123,7 +124,7 @@ fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread, etcd: &EtcdRe
     let safety::KeyVerdict { obstacles, consents } = safety::judge_keys(spec, observed);
     plan.consents.extend(consents);
     block_too_early_keys(sides, obstacles, &mut deltas);
-    deltas.iter_mut().for_each(|delta| block_if_unsafe(sides, &nodes, delta));
+    deltas.iter_mut().for_each(|delta| delta.block_if_unsafe(sides, &nodes));
     // Blocking one unit may block an apiserver. Other units must then not become newer than this apiserver, so the check repeats.
     let mut held_files = expand::HeldFiles::new();
     while versions.changes() && block_too_new_units(sides, &versions, &mut deltas) {
@@ -137,6 +138,8 @@ fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread, etcd: &EtcdRe
     let (mut extras, told) = diff::extras(sides, &deltas, &changing, unread);
     let works = || changing.iter().filter_map(|handle| deltas[handle.index()].work());
     block_unsafe_extras(sides, &nodes, works().find_map(changed_member), &mut extras);
+    let (reboots, later) = diff::updates_and_reboots(sides, &nodes, (&deltas, &changing, &extras));
+    extras.extend(reboots);
     let expanded = expand::expand(sides, &deltas, &changing, &extras);
     let extra_works = || extras.iter().filter_map(|extra| extra.delta.work());
     let used = versions.changes().then(|| safety::versions_used(spec)).into_iter().flatten();
@@ -153,7 +156,7 @@ fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread, etcd: &EtcdRe
     plan.waiting =
         silent.iter().map(|(node, why)| waiting_for_silent_node(observed, node, why)).chain(waiting).collect();
     plan.waiting.extend(extras.iter().filter_map(Extra::waiting).chain(postponed));
-    plan.notes.extend(diff::authority_expiry_notes(sides).into_iter().chain(told));
+    plan.notes.extend(diff::authority_expiry_notes(sides).into_iter().chain(told).chain(later));
     snapshot::add(plan, sides);
     plan.sort_lists();
 }
@@ -163,12 +166,12 @@ fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread, etcd: &EtcdRe
 fn judge_versions(
     sides: Sides<'_>,
     versions: &safety::Versions,
-    etcd: &EtcdReleases,
     deltas: &mut [Delta],
 ) -> Result<Vec<Waiting>, Waiting> {
     if let Some(refused) = versions.refused() {
         return Err(refused);
     }
+    let etcd = &sides.release.etcd;
     let etcd_waits = match etcd.obstacle(versions) {
         Some(EtcdObstacle::Refused(until)) => {
             return Err(Waiting { what: format!("etcd {}", etcd.wanted), until, node: None });
@@ -188,16 +191,6 @@ fn waiting_for_silent_node(observed: &Observed, node: &NodeName, why: &str) -> W
     Waiting { what: node.to_string(), until: format!("it answers: {why}"), node: Some(node.clone()) }
 }
 
-/// Blocks a change that is not safe now, or adds the consents that allow the change.
-fn block_if_unsafe(sides: Sides<'_>, nodes: &safety::Nodes<'_>, delta: &mut Delta) {
-    let Delta::Work(work) = delta else { return };
-    match safety::permit_among(sides.spec, sides.observed, nodes, &work.disrupts) {
-        safety::Verdict::Safe(_) => {}
-        safety::Verdict::Consented { consents, .. } => work.consents.extend(consents),
-        safety::Verdict::Unsafe(refusal) => *delta = Delta::Blocked { until: refusal.to_string() },
-    }
-}
-
 /// Blocks those of the `extras` that are not safe now, or adds the consents that allow them. Only one etcd member may join or
 /// leave in a plan: `first` is the main whose member the plan already changes.
 fn block_unsafe_extras(sides: Sides<'_>, nodes: &safety::Nodes<'_>, first: Option<&NodeName>, extras: &mut [Extra]) {
@@ -208,7 +201,7 @@ fn block_unsafe_extras(sides: Sides<'_>, nodes: &safety::Nodes<'_>, first: Optio
             Some(first) if own.is_some() => {
                 *delta = Delta::Blocked { until: format!("etcd's change of {first} is over") };
             }
-            _ => block_if_unsafe(sides, nodes, delta),
+            _ => delta.block_if_unsafe(sides, nodes),
         }
         if delta.work().is_some() {
             first = first.or(own);

@@ -20,7 +20,10 @@ use fmp_exec::{
     lease::client::LeaseClient,
     run::{Run, RunCommand, RunEnd, RunEvent, earlier},
 };
-use fmp_plan::{Plan, Standing, Step, codec, upgrade::Goal};
+use fmp_plan::{
+    Plan, Standing, Step, codec,
+    upgrade::{Goal, HopPlan},
+};
 use fmp_providers::driver::{self, DriveError, Judge, lease::Lease};
 
 use super::{ApplyError, Approval, Event, Options, Report, interrupts::Interrupts, process};
@@ -118,9 +121,9 @@ impl<'a, 'o> Driver<'a, 'o> {
     async fn observe(&mut self, mut after_ms: u64) -> Result<Vec<RunCommand>, ApplyError> {
         let mut checks_left = if self.options.waits_for_api { UPGRADE_CHECKS } else { 1 };
         loop {
-            let (observed, plan) = self.plan(after_ms).await?;
-            let Some(obstacles) = self.obstacles(&observed, &plan).await else {
-                return Ok(self.accept_plan(observed.observed, plan));
+            let (observed, planned) = self.plan(after_ms).await?;
+            let Some(obstacles) = self.obstacles(&observed, &planned).await else {
+                return Ok(self.accept_plan(observed.observed, planned.plan));
             };
             (checks_left, after_ms) = (checks_left - 1, UPGRADE_PAUSE_MS);
             if checks_left == 0 {
@@ -132,16 +135,16 @@ impl<'a, 'o> Driver<'a, 'o> {
         }
     }
 
-    /// What would stop the upgrade that `plan` begins, if this run may carry the plan out.
-    async fn obstacles(&mut self, observed: &Observation, plan: &Plan) -> Option<Obstacles> {
-        let may_run = self.options.approval == Approval::EveryPlan && plan.standing() == Standing::Steps;
+    /// What would stop the upgrade that a plan begins, if this run may carry the plan out.
+    async fn obstacles(&mut self, observed: &Observation, planned: &HopPlan) -> Option<Obstacles> {
+        let may_run = self.options.approval == Approval::EveryPlan && planned.plan.standing() == Standing::Steps;
         let cluster = self.options.cluster.filter(|_| may_run)?;
-        let found = upgrade::find_obstacles(cluster, observed, plan, &|_| {}).await;
+        let found = upgrade::find_obstacles(cluster, observed, planned, &|_| {}).await;
         let found = found.unwrap_or_else(|error| Some(Obstacles::unknown(cluster, &error)));
         found.filter(|obstacles| obstacles.stop_this_plan)
     }
 
-    async fn plan(&mut self, after_ms: u64) -> Result<(Observation, Plan), ApplyError> {
+    async fn plan(&mut self, after_ms: u64) -> Result<(Observation, HopPlan), ApplyError> {
         let TargetState { spec, route, questions } = self.target;
         tokio::time::sleep(Duration::from_millis(after_ms)).await;
         let mut questions = questions.clone();
@@ -160,11 +163,11 @@ impl<'a, 'o> Driver<'a, 'o> {
             Some(until) => unread.until_newer(until),
             None => unread,
         };
-        let plan = Goal::new(spec, route, &unread).plan(&observed, &observed.details).map_err(ApplyError::Plan)?.plan;
+        let planned = Goal::new(spec, route, &unread).plan(&observed, &observed.details).map_err(ApplyError::Plan)?;
         if is_first {
-            try_out_new_hosts(self.target.spec, self.providers, &observed, &plan).await?;
+            try_out_new_hosts(self.target.spec, self.providers, &observed, &planned.plan).await?;
         }
-        Ok((observed, plan))
+        Ok((observed, planned))
     }
 
     async fn take_lease(&mut self, lease: LeaseClient) -> Result<Vec<RunCommand>, ApplyError> {

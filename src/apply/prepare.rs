@@ -4,7 +4,7 @@ use std::fmt;
 
 use fmp_core::{Finding, manifest::Unread, observed::Observation};
 use fmp_exec::run::earlier::still_running;
-use fmp_plan::{Plan, Standing, lint};
+use fmp_plan::{Plan, Standing, lint, upgrade::HopPlan};
 
 use super::{ApplyError, Approval, Event, Options, Report, RunEnd, record, saved::plan_to_carry_out};
 use crate::{
@@ -60,7 +60,7 @@ pub struct Prepared<'a> {
     cluster: &'a Cluster,
     connections: &'a Connections,
     observed: Observation,
-    plan: Plan,
+    planned: HopPlan,
     unread: Unread,
     /// Whether the run must end after this plan, because the plan was saved or the next one may begin a blocked upgrade.
     only_this_plan: bool,
@@ -84,15 +84,15 @@ pub async fn prepare(cluster: &Cluster, saved: Option<Plan>) -> Result<Result<Pr
         cluster.note(&format!("waiting for {command} on {node}, which another run of fmp started"));
     }
     let mut only_this_plan = saved.is_some();
-    let mut plan = cluster.plan(&observed)?;
+    let mut planned = cluster.plan_hop(&observed)?;
     if let Some(saved) = saved {
-        plan = match plan_to_carry_out(cluster, saved, plan, &observed) {
+        planned.plan = match plan_to_carry_out(cluster, saved, planned.plan, &observed) {
             Ok(plan) => plan,
             Err(reasons) => return Ok(Err(Refusal::OutOfDate(reasons))),
         };
     }
-    if plan.standing() == Standing::Steps
-        && let Some(obstacles) = upgrade::obstacles(cluster, &observed, &plan).await?
+    if planned.plan.standing() == Standing::Steps
+        && let Some(obstacles) = upgrade::obstacles(cluster, &observed, &planned).await?
     {
         if obstacles.stop_this_plan {
             return Ok(Err(Refusal::Upgrade(obstacles)));
@@ -101,13 +101,18 @@ pub async fn prepare(cluster: &Cluster, saved: Option<Plan>) -> Result<Result<Pr
         only_this_plan = true;
     }
     let (connections, unread) = (cluster.connections()?, cluster.unread_files()?);
-    Ok(Ok(Prepared { cluster, connections, observed, plan, unread, only_this_plan }))
+    Ok(Ok(Prepared { cluster, connections, observed, planned, unread, only_this_plan }))
 }
 
 impl Prepared<'_> {
     /// The plan that [`carry_out`](Self::carry_out) begins with.
     pub const fn plan(&self) -> &Plan {
-        &self.plan
+        &self.planned.plan
+    }
+
+    /// The same plan with its place on the route of an upgrade.
+    pub const fn hop(&self) -> &HopPlan {
+        &self.planned
     }
 
     /// The observation from which the plan was made.
@@ -121,7 +126,7 @@ impl Prepared<'_> {
     /// # Errors
     /// Fails like [`apply`](super::apply()).
     pub async fn carry_out(self, options: Options<'_>) -> Result<Report, ApplyError> {
-        let Self { cluster, connections, observed, plan, unread, only_this_plan } = self;
+        let Self { cluster, connections, observed, planned: HopPlan { plan, .. }, unread, only_this_plan } = self;
         if plan.standing() == Standing::InSync {
             record::in_sync(cluster, observed.observed).await;
             return Ok(Report { end: RunEnd::Planned(Standing::InSync), plan, last: None });

@@ -23,6 +23,7 @@ use fmp_core::{
     credentials::Credentials,
     manifest::Unread,
     observed::{Observation, Observed},
+    role::LowerError,
     spec::{Environment, Spec},
     upgrade::{Hop, Route},
 };
@@ -56,6 +57,7 @@ pub struct Cluster {
     /// Files in folders of manifests that could not be read. `None` if the folders were not read at all.
     unread: Option<Unread>,
     pub(crate) lock: Lock,
+    route: OnceLock<Result<Route, LowerError>>,
     pub(crate) store: Store,
     /// The credentials for the registry, if `cluster.toml` names some; or why they can't be read.
     credentials: Option<Result<Credentials, String>>,
@@ -103,6 +105,7 @@ impl Cluster {
             text,
             unread,
             lock,
+            route: OnceLock::new(),
             store,
             credentials,
             storage_keys,
@@ -176,20 +179,22 @@ impl Cluster {
         Ok(self.plan_hop(observed)?.plan)
     }
 
-    /// Like [`plan`](Self::plan), and also says to which hop of the [`route`](Self::route) the plan belongs.
-    pub(crate) fn plan_hop(&self, observed: &Observation) -> Result<HopPlan> {
-        let planned = Goal::new(&self.spec, &self.route()?, &self.unread(observed)?).plan(observed, &observed.details);
+    /// Like [`plan`](Self::plan), and also says to which hop of an [upgrade](crate::upgrade) the plan belongs.
+    ///
+    /// # Errors
+    /// Fails like [`plan`](Self::plan).
+    pub fn plan_hop(&self, observed: &Observation) -> Result<HopPlan> {
+        let planned = Goal::new(&self.spec, self.route()?, &self.unread(observed)?).plan(observed, &observed.details);
         planned.map_err(|cause| Error::no_plan(&cause))
     }
 
     /// The last hop that FMP has begun on this cluster. It may be unfinished.
-    pub(crate) fn present_hop(&self, observed: &Observation) -> Result<Hop> {
-        let planned = self.plan_hop(observed)?;
-        Ok(self.route()?.hops()[planned.hop.saturating_sub(planned.begins_hop.into())].clone())
+    pub(crate) fn present_hop(&self, observed: &Observation) -> Result<&Hop> {
+        Ok(self.plan_hop(observed)?.present(self.route()?))
     }
 
-    pub(crate) fn route(&self) -> Result<Route> {
-        Route::new(&self.spec, &self.lock).map_err(|cause| Error::no_plan(&cause))
+    pub(crate) fn route(&self) -> Result<&Route> {
+        self.route.get_or_init(|| Route::new(&self.spec, &self.lock)).as_ref().map_err(Error::no_plan)
     }
 
     /// The file in which `fmp apply` records the events of its last run. `None` without a home directory.

@@ -50,7 +50,7 @@ pub(crate) async fn run(cluster: &Cluster, args: &ApplyArgs) -> miette::Result<E
     if let Some(finding) = fmp_core::check::unmaintained_version(cluster.spec(), observed) {
         output::print_note(super::check::paragraph(&finding).trim_end());
     }
-    if let Some(itinerary) = fmp::upgrade::itinerary(cluster, observed)?.filter(|_| args.yes) {
+    if let Some(itinerary) = fmp::upgrade::itinerary(cluster, prepared.hop())?.filter(|_| args.yes) {
         output::print_note(&itinerary.to_string());
     }
     // With `--yes` the plan is not shown, and these notes may say that the file is an old copy.

@@ -401,6 +401,23 @@ pub(crate) enum Fault {
         /// The name of the package
         package: String,
     },
+    /// Publish a security update of a package for the machine
+    SecurityUpdate {
+        /// The name of the package
+        package: String,
+        /// Its new version
+        #[arg(id = "new-version", value_name = "VERSION")]
+        version: String,
+    },
+    /// Make the operating system ask for a reboot
+    RebootRequired,
+    /// Give the machine another release of Linux
+    Kernel {
+        /// The release, such as `4.19.0`
+        release: String,
+    },
+    /// Make the machine use version 1 of control groups
+    CgroupV1,
     /// Enlarge the disk of the node's volume
     DiskGrows {
         /// Gigabytes to add

@@ -75,6 +75,10 @@ fn missing_requirement(world: &World, node: &NodeName, fault: &Fault) -> Option<
         | Fault::SlowDisk { .. }
         | Fault::Mtu { .. }
         | Fault::DropRoutes
+        | Fault::SecurityUpdate { .. }
+        | Fault::RebootRequired
+        | Fault::Kernel { .. }
+        | Fault::CgroupV1
         | Fault::Deploy { .. }
         | Fault::Later { .. } => return None,
     };
@@ -111,6 +115,10 @@ fn cause_fault(world: &mut World, node: &NodeName, fault: &Fault) -> Result<(), 
         Fault::DiskHolds { what } => world.use_disk(node, what),
         Fault::DiskEmpty => world.empty_disk(node),
         Fault::PackageGone { package } => world.purge_package(node, package),
+        Fault::SecurityUpdate { package, version } => world.publish_update(node, package, version),
+        Fault::RebootRequired => world.require_reboot(node),
+        Fault::Kernel { release } => world.set_kernel(node, release),
+        Fault::CgroupV1 => world.use_cgroup_v1(node),
         Fault::DiskGrows { gb } => world.enlarge_disk(node, *gb),
         Fault::DiskFills => world.set_full(node, true),
         Fault::DiskDrains => world.set_full(node, false),

@@ -30,21 +30,22 @@ pub(crate) async fn run(cluster: &Cluster, args: &PlanArgs) -> miette::Result<Ex
         cluster.check_credentials()?;
         cluster.observe(super::question_set(args.deep)).await?
     };
-    let mut plan = cluster.plan(&observed)?;
-    plan.format = args.format_version.unwrap_or(plan.format);
+    let mut planned = cluster.plan_hop(&observed)?;
+    planned.plan.format = args.format_version.unwrap_or(planned.plan.format);
+    let plan = &planned.plan;
     if let Some(path) = &args.out {
-        fmp::plans::save(&plan, path)?;
+        fmp::plans::save(plan, path)?;
     }
     if let Some(path) = &args.check {
-        let difference = plans::compare_with_file(cluster, &observed, &plan, path)?;
+        let difference = plans::compare_with_file(cluster, &observed, plan, path)?;
         let exit = if difference.is_some() { Exit::Changes } else { Exit::Success };
         output::print(&difference.unwrap_or_else(|| format!("{} is up to date\n", path.display())));
         return Ok(exit);
     }
     if args.format == Format::Text && args.format_version.is_some_and(|version| version != *FORMATS.end()) {
-        output::pager::print(&render::text(&plan));
+        output::pager::print(&render::text(plan));
     } else {
-        print(&plan, args.format, || plans::context(cluster, &observed, &plan))?;
+        print(plan, args.format, || plans::context(cluster, &observed, plan))?;
     }
     if args.format == Format::Text && std::io::stdout().is_terminal() {
         note_findings(cluster.spec(), &observed);
@@ -52,11 +53,12 @@ pub(crate) async fn run(cluster: &Cluster, args: &PlanArgs) -> miette::Result<Ex
             output::print_note(&note);
         }
     }
-    if let Some(itinerary) = fmp::upgrade::itinerary(cluster, &observed)? {
+    fmp::upgrade::pending_updates(cluster, &observed, plan)?.iter().for_each(|line| output::print_note(line));
+    if let Some(itinerary) = fmp::upgrade::itinerary(cluster, &planned)? {
         output::print_note(&itinerary.to_string());
     }
     if args.observed.is_none()
-        && let Some(obstacles) = fmp::upgrade::obstacles(cluster, &observed, &plan).await?
+        && let Some(obstacles) = fmp::upgrade::obstacles(cluster, &observed, &planned).await?
     {
         output::print_note(&obstacles.to_string());
         if obstacles.stop_this_plan {

@@ -154,8 +154,7 @@ async fn examine(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<Seen, 
 /// Refuses a backup from the middle of an upgrade if the mains would start it with a much later version. New mains don't show how far
 /// the upgrade had come, so they get the version in `cluster.toml`.
 fn skipped_versions(cluster: &Cluster, observed: &Observation, backup: KubeVersion) -> Result<Option<String>> {
-    let route = cluster.route()?;
-    if route.hops().len() == 1 {
+    if cluster.route()?.is_direct() {
         return Ok(None);
     }
     let starts = cluster.present_hop(observed)?.control_plane;

@@ -4,14 +4,13 @@ use std::{fmt, time::Duration};
 
 use fmp_core::{
     KubeVersion,
-    observed::Observation,
     spec::Role,
     upgrade::{Hop, Part},
 };
 use fmp_plan::{
     Standing,
     step::Budget,
-    upgrade::{describe, hop_of},
+    upgrade::{HopPlan, describe, hop_of},
 };
 
 use crate::{Cluster, Result};
@@ -47,13 +46,9 @@ pub struct Leg {
 /// Returns the hops that are left. `None` if the cluster is not in an upgrade with several hops.
 ///
 /// # Errors
-/// No plan can be made.
-pub fn itinerary(cluster: &Cluster, observed: &Observation) -> Result<Option<Itinerary>> {
+/// The bundle lacks a version on the route.
+pub fn itinerary(cluster: &Cluster, planned: &HopPlan) -> Result<Option<Itinerary>> {
     let route = cluster.route()?;
-    if route.hops().len() == 1 {
-        return Ok(None);
-    }
-    let planned = cluster.plan_hop(observed)?;
     let is_upgrade = planned.plan.standing() != Standing::InSync && hop_of(&planned.plan).is_some();
     let count = |role| cluster.spec.of_role(role).count() as u64;
     let at_once = planned.plan.budgets.get(&Budget::Works).map_or(1, |most| u64::from(*most).max(1));

@@ -3,6 +3,7 @@
 
 mod itinerary;
 mod needs;
+mod system;
 mod workloads;
 
 use std::fmt;
@@ -13,12 +14,13 @@ use fmp_core::{
     resource::{CORDONED, Check},
 };
 use fmp_plan::{
-    Plan,
     doctor::{self, Fix, Kind, Problem},
     safety,
     step::Budget,
+    upgrade::HopPlan,
 };
 pub use itinerary::{Itinerary, Leg, itinerary};
+pub use system::pending_updates;
 
 use crate::{Cluster, Error, Result, doctor::text_of_fix, observe::QuestionSet};
 
@@ -54,19 +56,19 @@ impl fmt::Display for Obstacles {
 ///
 /// # Errors
 /// The cluster can't be observed.
-pub async fn obstacles(cluster: &Cluster, observed: &Observation, plan: &Plan) -> Result<Option<Obstacles>> {
-    find_obstacles(cluster, observed, plan, &|line| cluster.note(line)).await
+pub async fn obstacles(cluster: &Cluster, observed: &Observation, planned: &HopPlan) -> Result<Option<Obstacles>> {
+    find_obstacles(cluster, observed, planned, &|line| cluster.note(line)).await
 }
 
-/// Whether `plan` begins an upgrade or one of its hops, or only comes before it. `None` if nothing begins: what has begun goes on.
-fn begins(cluster: &Cluster, observed: &Observation, plan: &Plan) -> Result<Option<bool>> {
-    if cluster.route()?.hops().len() == 1 {
+/// Whether a plan begins an upgrade or one of its hops, or only comes before it. `None` if nothing begins: what has begun goes on.
+fn begins(cluster: &Cluster, observed: &Observation, planned: &HopPlan) -> Result<Option<bool>> {
+    let plan = &planned.plan;
+    if cluster.route()?.is_direct() {
         let restarts_apiserver = plan.steps.iter().any(|step| matches!(step.watch, Some(Check::ApiReady { .. })));
         // While no apiserver answers, the plan starts them in their present version.
         let begins = observed.api.known().is_some() && safety::begins_minor_upgrade(&cluster.spec, observed);
         return Ok(begins.then_some(restarts_apiserver));
     }
-    let planned = cluster.plan_hop(observed)?;
     let mut nodes = observed.api.known().into_iter().flat_map(|api| api.nodes.values());
     let is_draining = nodes.any(|node| node.labels.contains_key(CORDONED));
     let restarts = plan.steps.iter().any(|step| step.action.starts().is_some());
@@ -77,12 +79,12 @@ fn begins(cluster: &Cluster, observed: &Observation, plan: &Plan) -> Result<Opti
 pub(crate) async fn find_obstacles(
     cluster: &Cluster,
     observed: &Observation,
-    plan: &Plan,
+    planned: &HopPlan,
     note: &(dyn Fn(&str) + Sync),
 ) -> Result<Option<Obstacles>> {
-    let Some(stop_this_plan) = begins(cluster, observed, plan)? else { return Ok(None) };
-    let connections = cluster.connections()?;
-    let mut obstacles = needs::unmet(cluster, observed)?;
+    let Some(stop_this_plan) = begins(cluster, observed, planned)? else { return Ok(None) };
+    let (connections, plan) = (cluster.connections()?, &planned.plan);
+    let mut obstacles = needs::unmet(cluster, observed, planned)?;
     let observed = cluster.observe(QuestionSet::Health).await?;
     let mut problems = doctor::diagnose_in_detail(&cluster.spec, &observed, plan);
     // While fewer nodes are missing than may be away, the others are upgraded in turn. The missing ones follow when they are back.

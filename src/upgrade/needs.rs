@@ -10,6 +10,7 @@ use fmp_core::{
     role,
     tree::Tree,
 };
+use fmp_plan::upgrade::HopPlan;
 
 use crate::{Cluster, Error, Result};
 
@@ -27,12 +28,11 @@ const REMOVED_APIS: [(&str, u16, &str, u16); 4] = [
 const FREE_PART_OF_DISK: u64 = 10;
 
 /// Returns a line for each need that is not met.
-pub(super) fn unmet(cluster: &Cluster, observed: &Observation) -> Result<Vec<String>> {
+pub(super) fn unmet(cluster: &Cluster, observed: &Observation, planned: &HopPlan) -> Result<Vec<String>> {
     let (route, target) = (cluster.route()?, cluster.spec.kubernetes);
-    let planned = cluster.plan_hop(observed)?;
     let is_refused = planned.plan.steps.is_empty();
     let mut lines = Vec::from_iter(missing_versions(observed, is_refused, route.hops()[0].kubelets, target));
-    let present = cluster.present_hop(observed)?.control_plane;
+    let present = planned.present(route).control_plane;
     let mut programs: BTreeMap<NodeName, BTreeMap<_, u64>> = BTreeMap::new();
     for hop in &route.hops()[planned.hop..] {
         let wanted =

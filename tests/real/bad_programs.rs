@@ -1,12 +1,13 @@
-//! Tests that a bundle with a bad program hurts one node only, and that the earlier bundle repairs it.
+//! Tests that a bundle with a bad program hurts one node only, and that a good bundle repairs it.
 
 use std::{fs, path::PathBuf};
 
-use fmp::{bundle::lock, core::bundle::Entry};
+use fmp::{bundle::lock, core::bundle::Entry, providers::transport::Input};
 
 use crate::{
-    lab::{Lab, all_nodes, lock_path},
+    lab::{Lab, all_nodes, kubernetes, lock_path},
     runner::say,
+    upgrade::{bring_up_earlier, check_versions},
 };
 
 pub(crate) fn run(lab: &Lab) {
@@ -16,18 +17,37 @@ pub(crate) fn run(lab: &Lab) {
         ("kubelet", ends_soon.as_str(), "kubelet", "does not work"),
         ("runc", "echo 'no pod starts here' >&2; exit 1", "containerd", "a pod to start"),
     ] {
-        let process = |node| lab.sh(node, &format!("systemctl show --value -p InvocationID {unit}"));
-        let before: Vec<String> = all_nodes().map(process).collect();
-        let bad = lock_with(lab, program, script);
-        let apply = || lab.command_with(&lab.path_of("cluster.toml"), &bad, &["apply", "--yes"]);
-        let failed = lab.run(apply(), None).exits(1).says(&["no further node is changed", "To go back", symptom]);
-        failed.err.lines().filter(|line| line.contains(" failed: ")).take(1).for_each(|line| say(&format!("  {line}")));
-        lab.run(apply(), None).exits(1).says(&["no further node is changed"]);
-        let hurt: Vec<&str> =
-            all_nodes().zip(before).filter(|(node, id)| process(node) != *id).map(|(node, _)| node).collect();
-        assert_eq!(hurt.len(), 1, "{program}: {hurt:?}");
-        lab.fmp(&["apply", "--yes"]).exits(0);
+        check_one_node_is_hurt(lab, (program, script), unit, symptom);
     }
+}
+
+/// Upgrades a cluster to a minor version whose kubelet ends after five seconds. A working kubelet then finishes the upgrade.
+pub(crate) fn run_in_upgrade(lab: &Lab) {
+    bring_up_earlier(lab);
+    let lock = lock::read(&lock_path()).ok().flatten().expect("the runner has checked that it is there");
+    let store = fmp::Files::from(lab.path_of("cluster.toml")).open_store().expect("there is a store");
+    let kubelet = fs::read(store.path(lock.entry("kubelet").expect("the bundle has it").digest)).expect("it is stored");
+    for node in all_nodes() {
+        let copied = lab.ask(node, "cat >/srv/kubelet && chmod +x /srv/kubelet", Input::Bytes(kubelet.clone()));
+        assert!(copied.is_ok_and(|output| output.success()), "{node}");
+    }
+    check_one_node_is_hurt(lab, ("kubelet", "timeout 5 /srv/kubelet \"$@\"\nexit 1"), "kubelet", "docs/UPGRADES.md");
+    check_versions(lab, kubernetes());
+}
+
+/// Applies a bundle twice in which a program is a script, and then the good bundle. Only one node may restart `unit` meanwhile.
+fn check_one_node_is_hurt(lab: &Lab, (program, script): (&str, &str), unit: &str, symptom: &str) {
+    let process = |node| lab.sh(node, &format!("systemctl show --value -p InvocationID {unit}"));
+    let before: Vec<String> = all_nodes().map(process).collect();
+    let bad = lock_with(lab, program, script);
+    let apply = || lab.command_with(&lab.path_of("cluster.toml"), &bad, &["apply", "--yes"]);
+    let failed = lab.run(apply(), None).exits(1).says(&["no further node is changed", "To go back", symptom]);
+    failed.err.lines().filter(|line| line.contains(" failed: ")).take(1).for_each(|line| say(&format!("  {line}")));
+    lab.run(apply(), None).exits(1).says(&["no further node is changed"]);
+    let hurt: Vec<&str> =
+        all_nodes().zip(before).filter(|(node, id)| process(node) != *id).map(|(node, _)| node).collect();
+    assert_eq!(hurt.len(), 1, "{program}: {hurt:?}");
+    lab.fmp(&["apply", "--yes"]).exits(0);
 }
 
 /// Writes a lock in which `program` is this shell script.

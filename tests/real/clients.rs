@@ -94,10 +94,16 @@ pub(crate) fn deploy(lab: &Lab) {
     wait_for_replicas(lab, &lab.path_of("cluster.toml"));
 }
 
+/// Leaves the application two replicas, the fewest with which it survives a drain.
+pub(crate) fn scale_to_two(lab: &Lab) {
+    lab.kubectl(&["scale", "deployment/shop", "--replicas=2"]);
+    wait_for_replicas(lab, &lab.path_of("cluster.toml"));
+}
+
 /// Waits until all replicas of the application are ready. `file` is the `cluster.toml` of the cluster.
 pub(crate) fn wait_for_replicas(lab: &Lab, file: &Path) {
     let status = ["kubectl", "--", "rollout", "status", "deployment/shop", "--timeout=20s"];
-    wait_for("the application has three ready replicas", EVENT_TIMEOUT, || {
+    wait_for("all replicas of the application are ready", EVENT_TIMEOUT, || {
         lab.fmp_for(file, &status).success_or_output()
     });
 }

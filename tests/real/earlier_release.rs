@@ -1,9 +1,13 @@
 //! Tests clusters that earlier releases of FMP have created: this program manages them without an interruption, and then upgrades
 //! their Kubernetes while clients send requests.
 
-use std::{fs, path::Path, process::Command};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
 
-use fmp::planner::plan::Verb;
+use fmp::{core::KubeVersion, planner::plan::Verb};
 
 use crate::{
     backup, clients,
@@ -36,16 +40,25 @@ pub(crate) fn run(lab: &Lab) {
         29,
         "earlier releases know no later Kubernetes: use `scripts/full earlier-releases`"
     );
-    let programs = built_path("FMP_EARLIER", "earlier");
     for release in &RELEASES {
         say(&format!("  a cluster of the release {}", release.commit));
-        take_over(lab, release, &programs.join(format!("fmp-{}", release.commit)));
+        take_over(lab, release, &program_of(release));
     }
+}
+
+/// The program and the line with the settings of the newest release, if that release knows this version of Kubernetes.
+pub(crate) fn newest_for(version: KubeVersion) -> Option<(PathBuf, &'static str)> {
+    RELEASES.last().filter(|_| version.minor <= 29).map(|release| (program_of(release), release.settings))
+}
+
+fn program_of(release: &Release) -> PathBuf {
+    let program = built_path("FMP_EARLIER", "earlier").join(format!("fmp-{}", release.commit));
+    assert!(program.exists(), "there is no {}. This command builds it: {BUILD}", program.display());
+    program
 }
 
 /// Creates a cluster with `program`, which is that of an earlier release. All further changes are made by this program.
 fn take_over(lab: &Lab, release: &Release, program: &Path) {
-    assert!(program.exists(), "there is no {}. This command builds it: {BUILD}", program.display());
     let (lock, earlier) = earlier_lock(lab);
     let (key, section) = backup::create_key(lab);
     let section = if release.makes_backups { section.as_str() } else { "" };
@@ -87,7 +100,7 @@ fn take_over(lab: &Lab, release: &Release, program: &Path) {
 }
 
 /// Replaces the line that chooses the settings in the text of a `cluster.toml`.
-fn with_settings(text: &str, line: &str) -> String {
+pub(crate) fn with_settings(text: &str, line: &str) -> String {
     let (before, rest) = text.split_once("settings = ").expect("the lab's file has such a line");
     let (_, after) = rest.split_once('\n').expect("the line has an end");
     format!("{before}{line}{after}")

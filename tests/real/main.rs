@@ -46,6 +46,7 @@ mod replace;
 mod resize;
 mod restore;
 mod rotation;
+mod route;
 mod runner;
 mod secrets;
 mod security;
@@ -55,6 +56,7 @@ mod ssh;
 mod stale;
 mod standin;
 mod steady_state;
+mod updates;
 mod upgrade;
 mod used_hosts;
 mod vm;
@@ -117,9 +119,11 @@ const CHECKS: &[Check] = &[
         minutes: 90,
         run: upgrade::run_with_interruptions,
     },
-    Check { name: "real_full_route", begin: Begin::Nothing, minutes: 90, run: upgrade::run_route },
+    Check { name: "real_full_route", begin: Begin::Nothing, minutes: 90, run: route::run },
     Check { name: "real_full_earlier_release", begin: Begin::Nothing, minutes: 120, run: earlier_release::run },
     Check { name: "real_full_bad_programs", begin: Begin::InSync, minutes: 20, run: bad_programs::run },
+    Check { name: "real_full_bad_upgrade", begin: Begin::Nothing, minutes: 30, run: bad_programs::run_in_upgrade },
+    Check { name: "real_full_updates", begin: Begin::InSync, minutes: 40, run: updates::run },
     Check { name: "real_full_reboots", begin: Begin::InSync, minutes: 20, run: power::reboots },
     Check { name: "real_full_ingress", begin: Begin::InSync, minutes: 15, run: ingress::run },
     Check { name: "real_full_services", begin: Begin::InSync, minutes: 15, run: services::run },

@@ -33,13 +33,6 @@ pub(crate) fn run_with_interruptions(lab: &Lab) {
     upgrade(lab, KILLS);
 }
 
-/// Goes the route in the lab's lock, and kills two runs on the way.
-pub(crate) fn run_route(lab: &Lab) {
-    let lock = lock::read(&lock_path()).ok().flatten().expect("the runner has checked that it is there");
-    assert!(!lock.earlier().is_empty(), "the lock has no earlier versions; run `./scripts/full route`");
-    upgrade(lab, 2);
-}
-
 fn upgrade(lab: &Lab, kills: u64) {
     bring_up_earlier(lab);
     let (file, nodes) = (lab.path_of("cluster.toml"), all_nodes().collect::<Vec<_>>());
@@ -51,7 +44,7 @@ fn upgrade(lab: &Lab, kills: u64) {
 }
 
 /// Creates a cluster with the earlier version, and the application for the clients.
-fn bring_up_earlier(lab: &Lab) {
+pub(crate) fn bring_up_earlier(lab: &Lab) {
     let (lock, earlier) = earlier_lock(lab);
     let file = lab.write_variant("earlier.toml", |text| with_version(text, earlier));
     let began = Instant::now();

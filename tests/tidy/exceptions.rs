@@ -46,6 +46,7 @@ pub(super) const SLEEPS: &[Exception] = &[
     exception("fmp-providers/src/driver/drive.rs", "sleep", "the executor's own clock, which says when to wake it"),
     exception("fmp-providers/src/driver/tests.rs", "sleep", "steps that take a while, in time that is made up"),
     exception("fmp-providers/src/hosts/watch.rs", "sleep", "a wait that was cut off begins again; bounded"),
+    exception("fmp-providers/src/hosts/apply/reboot.rs", "sleep", "a booting host gives no signal; with a time limit"),
     exception(LOCAL_CGROUP, "sleep", "the kernel does not report that a group is empty; with a time limit"),
     exception(LOCAL_MACHINE, "sleep", "a booting machine gives no signal; with a time limit"),
     exception(LOCAL_MOUNTS, "sleep", "the kernel does not report that a mount is unused; with a time limit"),

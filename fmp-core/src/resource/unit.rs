@@ -78,4 +78,11 @@ pub enum Check {
         /// The name of the node.
         node: NodeName,
     },
+    /// The node's machine answers, and then its units are ready, one after the other.
+    Booted {
+        /// The name of the node.
+        node: NodeName,
+        /// The conditions under which the units are ready.
+        units: Vec<Self>,
+    },
 }

@@ -41,6 +41,7 @@ mod suggest;
 #[cfg(test)]
 mod tests;
 mod values;
+mod window;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -69,6 +70,7 @@ pub use self::{
     proxy::Proxy,
     rotation::{KeySet, Keys},
     storage::Storage,
+    window::Window,
 };
 use self::{file::Raw, problem::Sink};
 pub use crate::node::{MachineKind, Role};

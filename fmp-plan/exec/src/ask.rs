@@ -8,7 +8,7 @@ use fmp_core::{
     resource::{KeyKind, PackageSource, Resource, Scope, Way, programs},
     role::{
         self, LowerError,
-        paths::{ENCRYPTION_KEYS, UNITS_OF_OPTIONAL_SECTIONS, start_record, unit::APISERVER},
+        paths::{ENCRYPTION_KEYS, UNITS_OF_OPTIONAL_SECTIONS, UPDATES, start_record, unit::APISERVER},
     },
     spec::{Role, Spec},
     upgrade::Route,
@@ -42,6 +42,7 @@ pub fn questions(spec: &Spec, desired: &Desired) -> Questions {
         // Units that an earlier cluster.toml wanted are asked for too, since they have to be stopped.
         let units = UNITS_OF_OPTIONAL_SECTIONS.map(Arc::from).into();
         let mut host = HostQuestions { main: node.role == Role::Main, units, ..HostQuestions::default() };
+        host.ask_for_text(UPDATES);
         if host.main {
             files_about_keys(spec).for_each(|path| host.ask_for_text(path));
         }

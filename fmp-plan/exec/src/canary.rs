@@ -2,6 +2,7 @@
 //!
 //! A Node stays Ready for 40 seconds after its kubelet has died, and also while its container runtime can't start pods. So the first
 //! node whose programs restart is checked more closely. The other nodes get the same programs, and don't need to wait that long.
+//! Any host can fail to boot, so each node is checked after its reboot.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,6 +36,8 @@ pub struct Canary {
     before: BTreeMap<usize, NodeCheck>,
     /// The checks after the last steps that start a node's programs.
     after: BTreeMap<usize, NodeCheck>,
+    /// The checks after reboots.
+    rebooted: BTreeMap<usize, NodeCheck>,
 }
 
 impl Canary {
@@ -42,16 +45,20 @@ impl Canary {
     pub fn new(plan: &Plan) -> Self {
         let mut starts: BTreeMap<&NodeName, Vec<usize>> = BTreeMap::new();
         let mut uncordons = BTreeMap::new();
+        let mut canary = Self::default();
         for (at, step) in plan.steps.iter().enumerate() {
             if let Action::UncordonNode { node } = &step.action {
                 uncordons.insert(node, at);
             } else if let Some(node) = step.subject.node().filter(|_| started_program(step).is_some()) {
                 starts.entry(node).or_default().push(at);
+            } else if let (Action::Reboot { units }, Some(node)) = (&step.action, step.node())
+                && units.iter().any(|unit| **unit == *KUBELET)
+            {
+                canary.rebooted.insert(at, NodeCheck { node: node.clone(), starts_pod: true, only_if_ready: false });
             }
         }
         let is_restart = |at: &usize| matches!(plan.steps[*at].action, Action::RestartUnit { .. });
         let restarted = starts.values().filter(|steps| steps.iter().any(is_restart)).count();
-        let mut canary = Self::default();
         for (node, steps) in &starts {
             // A single restart has no second node to protect, unless its node was drained as one of several.
             if uncordons.remove(node).is_some() || (restarted > 1 && steps.iter().any(is_restart)) {
@@ -60,6 +67,7 @@ impl Canary {
                 canary.after.extend(last_of(plan, steps).map(|at| (at, check.clone())));
             }
         }
+        canary.rebooted.values().for_each(|check| _ = uncordons.remove(&check.node));
         let check = |node: &NodeName| NodeCheck { node: node.clone(), starts_pod: true, only_if_ready: true };
         canary.before = uncordons.into_iter().map(|(node, at)| (at, check(node))).collect();
         canary
@@ -72,7 +80,7 @@ impl Canary {
 
     /// The check that has to pass after the step's own watch.
     pub fn after(&self, step: StepAt) -> Option<&NodeCheck> {
-        self.after.get(&step.index())
+        self.after.get(&step.index()).or_else(|| self.rebooted.get(&step.index()))
     }
 
     /// Records that the step is finished. Other nodes no longer have to show what its node has shown.

@@ -8,15 +8,19 @@ use std::collections::BTreeSet;
 use fmp_core::{
     observed::Observed,
     resource::Capability,
-    role::paths::unit::{ETCD, KUBELET},
+    role::paths::{
+        UPDATES,
+        unit::{ETCD, KUBELET},
+    },
     spec::{Role, Spec},
 };
 use fmp_plan::{
     Action, Step,
     safety::{self, Verdict},
+    updates,
 };
 
-use crate::{Judgement, Questions, ask, provider::HostQuestions};
+use crate::{Judgement, Mismatch, Questions, ask, provider::HostQuestions};
 
 /// Returns whether a step needs the safety check. This is the case if the step interrupts something, or if it starts another
 /// etcd, which must not replace an etcd that is in use.
@@ -31,7 +35,10 @@ pub const fn gives_birth(step: &Step) -> bool {
 
 /// Returns the questions for the safety check: they ask for the state of the mains, of etcd and of the API.
 pub fn questions(all: &Questions, spec: &Spec) -> Questions {
-    ask::only(all, |node| spec.nodes.get(node).is_some_and(|node| node.role == Role::Main))
+    let mut ask = ask::only(all, |node| spec.nodes.get(node).is_some_and(|node| node.role == Role::Main));
+    // The package manager may need seconds for this answer.
+    ask.hosts.values_mut().for_each(|host| _ = host.files.remove(UPDATES));
+    ask
 }
 
 /// Returns the questions for the safety check of these steps.
@@ -76,6 +83,11 @@ pub fn judge(spec: &Spec, observed: &Observed, step: &Step, in_flight: &[&Step])
             Ok(()) => Judgement::Ready,
             Err(until) => Judgement::Unsafe(until),
         };
+    }
+    let window = spec.maintenance.window.as_ref().filter(|_| updates::needs_window(step));
+    if let Some(window) = window.filter(|window| !window.is_open(observed.now)) {
+        let what = format!("the maintenance window {window}");
+        return Judgement::Stale(Mismatch { what, expected: "open".to_owned(), found: "closed".to_owned() });
     }
     let steps = in_flight.iter().copied().chain([step]);
     let disrupts: BTreeSet<Capability> = steps.flat_map(|step| step.disrupts.iter().cloned()).collect();

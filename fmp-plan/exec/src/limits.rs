@@ -10,6 +10,9 @@ const SLOWEST_BYTES_PER_MS: u64 = 20;
 /// How long a host may take to write everything to its disk at the end of a run, in milliseconds.
 pub const SYNC_LIMIT_MS: u64 = 2 * MINUTE_MS;
 
+/// How long a host may take to shut down and to answer again, in milliseconds. Some firmware tests the memory for many minutes.
+pub const BOOT_LIMIT_MS: u64 = 30 * MINUTE_MS;
+
 /// How long the command of an action may take, in milliseconds. The limits are generous: they only end the wait for a host that
 /// hangs, for example on a dead disk.
 pub const fn command_limit_ms(action: &Action) -> u64 {
@@ -19,8 +22,10 @@ pub const fn command_limit_ms(action: &Action) -> u64 {
         }
         // Pods may take an hour to end.
         Action::DrainNode { .. } => 70 * MINUTE_MS,
+        Action::Reboot { .. } => BOOT_LIMIT_MS + 5 * MINUTE_MS,
         Action::PullImage { .. }
         | Action::InstallPackages { .. }
+        | Action::UpdatePackages { .. }
         | Action::MakeVolume { .. }
         | Action::MountVolume { .. }
         | Action::GrowVolume { .. }

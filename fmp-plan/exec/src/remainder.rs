@@ -199,6 +199,10 @@ fn is_part_of_action(approved: &Action, left: &Action) -> bool {
             };
             manager == by && is_part && some.iter().all(|package| packages.contains(package))
         }
+        (Action::UpdatePackages { versions, from, .. }, Action::UpdatePackages { versions: some, from: rest, .. }) => {
+            some.iter().all(|(package, version)| versions.get(package) == Some(version))
+                && rest.files().iter().all(|file| from.files().contains(file))
+        }
         (Action::ApplyNode { node, object }, Action::ApplyNode { node: same, object: rest }) => {
             // The step may already have removed some taints, so the new step may list fewer.
             let is_same = (node, object.pod_cidr) == (same, rest.pod_cidr);

@@ -2,7 +2,7 @@
 //!
 //! Usage: `cargo run -p fmp-sim --example soak -- [KIND] SECONDS [FIRST_SEED [HOW_MANY]]`. KIND is `all`, `installs` (only
 //! installations of three mains and four work nodes, each with at least one fault), `day-two`, `upkeep`, `data-loss`,
-//! `rotation`, `minors` or `route`.
+//! `rotation`, `minors`, `route` or `reboots`.
 #![expect(clippy::disallowed_methods, clippy::print_stdout, reason = "a program that takes the time and tells")]
 
 use std::{
@@ -49,6 +49,7 @@ enum SeedKind {
     Rotation,
     Minors,
     Route,
+    Reboots,
 }
 
 /// Whether a seed installs three mains and four work nodes on machines without a cluster. Every seed has at least one fault.
@@ -68,8 +69,11 @@ fn main() {
         Some("rotation") => SeedKind::Rotation,
         Some("minors") => SeedKind::Minors,
         Some("route") => SeedKind::Route,
+        Some("reboots") => SeedKind::Reboots,
         Some(other) => {
-            println!("`{other}` is none of all, installs, day-two, upkeep, data-loss, rotation, minors, route");
+            println!(
+                "`{other}` is none of all, installs, day-two, upkeep, data-loss, rotation, minors, route, reboots"
+            );
             process::exit(2);
         }
     };
@@ -97,6 +101,7 @@ fn main() {
                         SeedKind::Rotation => Deck::Rotation,
                         SeedKind::Minors => Deck::Minors,
                         SeedKind::Route => Deck::Route,
+                        SeedKind::Reboots => Deck::Reboots,
                     };
                     let report = scenario::run_of(deck, &mut catalog, seed).expect("every seed is a scenario");
                     add_report(&mut sum.lock().unwrap_or_else(PoisonError::into_inner), report);

@@ -38,6 +38,9 @@ const MINORS_SEEDS: u64 = 40;
 /// How many seeds each test run plays with an upgrade from Kubernetes 1.29 to the newest version.
 const ROUTE_SEEDS: u64 = 6;
 
+/// How many seeds each test run plays with updates and reboots.
+const REBOOTS_SEEDS: u64 = 30;
+
 /// Seeds of the first deck that once violated an invariant. They stay in this list after the cause was fixed:
 ///
 /// - 117: The API had already given up a node that was cut off, but the node's own pods continued. A restart there takes
@@ -138,6 +141,11 @@ fn no_seed_with_any_version_of_kubernetes_violates_an_invariant() {
 #[test]
 fn no_fault_on_the_route_to_the_newest_version_breaks_an_invariant() {
     check(Deck::Route, ROUTE_SEEDS);
+}
+
+#[test]
+fn no_fault_during_updates_and_reboots_breaks_an_invariant() {
+    check(Deck::Reboots, REBOOTS_SEEDS);
 }
 
 /// Plays the first seed of each kind without faults, and checks which steps are done.

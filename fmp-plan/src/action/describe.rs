@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, slice, sync::Arc};
 use fmp_core::{
     Digest, NodeName,
     resource::Holding,
-    role::paths::{EXTENSION_TRUST, STORED_SECRETS, unit::ETCD},
+    role::paths::{EXTENSION_TRUST, STORED_SECRETS, UPDATES, unit::ETCD},
 };
 
 use super::{Action, ActionKind, TrustSource, UnitBefore};
@@ -68,6 +68,8 @@ pub enum Disrupts<'a> {
     Membership,
     /// The action keeps new pods away from this node.
     Pods(&'a NodeName),
+    /// The action may restart any service of its host that does not belong to FMP, such as the network.
+    System,
 }
 
 /// The condition that has to hold after an action, before its step is finished.
@@ -235,6 +237,17 @@ impl Action {
                 let changes: Vec<_> = names.chain(files).map(Change::Package).collect();
                 Description { parts: changes.len(), changes, ..one() }
             }
+            Self::UpdatePackages { versions, from, .. } => {
+                let names = versions.keys().chain(from.files().iter().map(|file| &file.package));
+                let changes = names.map(|name| Change::Package(name)).chain([Change::File(UPDATES)]).collect();
+                Description { disrupts: Disrupts::System, changes, parts: versions.len(), ..one() }
+            }
+            Self::Reboot { units } => Description {
+                disrupts: Disrupts::Units(units),
+                awaits: Awaits::Machine,
+                changes: vec![Change::File(UPDATES)],
+                ..one()
+            },
             Self::MakeVolume { .. } | Self::GrowVolume { .. } => Description { changes: vec![Change::Volume], ..one() },
             Self::MountVolume { mounts, .. } => {
                 let units = mounts.iter().map(|mount| Change::Mount(&mount.unit));
@@ -308,6 +321,8 @@ impl ActionKind {
             Action::StoreImage { .. } => Self::StoreImage,
             Action::PullImage { .. } => Self::PullImage,
             Action::InstallPackages { .. } => Self::InstallPackages,
+            Action::UpdatePackages { .. } => Self::UpdatePackages,
+            Action::Reboot { .. } => Self::Reboot,
             Action::MakeVolume { .. } => Self::MakeVolume,
             Action::MountVolume { .. } => Self::MountVolume,
             Action::GrowVolume { .. } => Self::GrowVolume,

@@ -16,6 +16,7 @@ mod machine;
 mod objects;
 mod package;
 mod quantity;
+mod system;
 mod trust;
 mod trusted;
 mod unit;
@@ -45,6 +46,7 @@ pub(crate) use etcd::{Joining, member_facts, notes::ETCD_NOTE};
 use objects::known_api;
 pub(crate) use objects::release_waiting_nodes;
 pub(crate) use package::Installing;
+pub(crate) use system::updates_and_reboots;
 use trust::was_read;
 pub(crate) use trust::{Holders, TrustMap};
 pub(crate) use unit::takes_up;
@@ -134,6 +136,17 @@ pub(crate) struct Sides<'a> {
     pub(crate) desired: &'a Desired,
     pub(crate) observed: &'a Observed,
     pub(crate) trust: &'a TrustMap,
+    pub(crate) release: &'a Release,
+}
+
+/// What the planner knows about the bundle and the route, besides the wanted resources.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Release {
+    pub(crate) etcd: safety::EtcdReleases,
+    /// Whether the bundle has containerd 2 or later.
+    pub(crate) has_containerd_2: bool,
+    /// Whether further hops of an upgrade follow this plan.
+    pub(crate) has_later_hops: bool,
 }
 
 impl From<Work> for Delta {
@@ -168,6 +181,16 @@ impl Delta {
     /// Whether resources that depend on this one have to wait for a later plan.
     pub(crate) fn holds_up_others(&self) -> bool {
         matches!(self, Self::Blocked { .. }) || self.only_removes()
+    }
+
+    /// Blocks a change that is not safe now, or adds the consents that allow the change.
+    pub(crate) fn block_if_unsafe(&mut self, sides: Sides<'_>, nodes: &safety::Nodes<'_>) {
+        let Self::Work(work) = self else { return };
+        match safety::permit_among(sides.spec, sides.observed, nodes, &work.disrupts) {
+            safety::Verdict::Safe(_) => {}
+            safety::Verdict::Consented { consents, .. } => work.consents.extend(consents),
+            safety::Verdict::Unsafe(refusal) => *self = Self::blocked(refusal.to_string()),
+        }
     }
 
     fn blocked(until: impl Into<String>) -> Self {
@@ -315,8 +338,9 @@ fn compare_units(sides: Sides<'_>, deltas: &mut [Delta]) {
     for (handle, id, resource) in sides.desired.iter() {
         if let (Resource::Unit(wanted), Scope::Node(name)) = (resource, &id.scope) {
             let host = HostView::new(sides.observed, name);
-            let mut delta = unit::delta(&host, wanted, &changed_inputs(sides, name, handle, deltas));
-            unit::evict(sides, name, &mut delta);
+            let is_new_runtime = &*wanted.name == KUBELET && unit::gets_new_runtime(sides, name);
+            let mut delta = unit::delta(&host, wanted, &changed_inputs(sides, name, handle, deltas), is_new_runtime);
+            unit::evict(sides, name, &mut delta, is_new_runtime);
             deltas[handle.index()] = delta;
         }
     }

@@ -10,7 +10,7 @@ use fmp_core::{
     resource::{Effect, Input, Resource, ResourceId, Scope, Unit},
     role::paths::{
         key,
-        unit::{ENTRANCE, PROXY},
+        unit::{CONTAINERD, ENTRANCE, PROXY},
         unit_file,
     },
 };
@@ -33,8 +33,8 @@ const UNITS_OF_TYPE_SIMPLE: [&str; 5] =
 const UNITS_THAT_WRITE_THEIR_NODE: [&str; 2] = ["flanneld.service", "kubelet.service"];
 
 /// Compares a wanted unit with the observed one. `changed` are the resources that the unit depends on and that this plan
-/// changes.
-pub(super) fn delta(host: &HostView<'_>, wanted: &Unit, changed: &[&Resource]) -> Delta {
+/// changes. With `is_new_runtime`, the unit restarts in any case.
+pub(super) fn delta(host: &HostView<'_>, wanted: &Unit, changed: &[&Resource], is_new_runtime: bool) -> Delta {
     let unit = &wanted.name;
     let facts = host.premises(|| FactKey::Unit { node: host.name.clone(), unit: unit.clone() });
     let seen = match host.ask(|host| host.units.get(&**unit)) {
@@ -46,7 +46,10 @@ pub(super) fn delta(host: &HostView<'_>, wanted: &Unit, changed: &[&Resource]) -
         return Delta::blocked(format!("{} no longer masks {unit}: `systemctl unmask {unit}`", host.name));
     }
     let remove = drop_ins(unit, seen);
-    let (effect, why) = needed_effect(host, wanted, seen, changed, &remove);
+    let (effect, why) = match needed_effect(host, wanted, seen, changed, &remove) {
+        (effect, _) if is_new_runtime && effect < Effect::Restart => (Effect::Restart, vec![Reason::NewRuntime]),
+        needed => needed,
+    };
     let diff = removed_text(host, &remove);
     if !is_serving(seen) {
         return Delta::from(work_on_inactive_unit(unit, seen, effect, remove, facts).with_diff(diff));
@@ -112,15 +115,18 @@ const fn unit_task(action: Action, remove: Vec<FileRemoval>) -> Task {
     Task::Unit { action, remove, pods: Pods::Stay }
 }
 
-/// Plans the eviction of a node's pods if its kubelet restarts with another minor version, or with less room for pods.
+/// Plans the eviction of a node's pods if its kubelet restarts with another minor version, with less room for pods, or
+/// with a new container runtime.
 ///
 /// Kubernetes does not support such an upgrade while pods run on the node
 /// (<https://kubernetes.io/releases/version-skew-policy/#kubelet-1>). And a kubelet ends pods that no longer fit without regard to their
 /// disruption budgets.
-pub(super) fn evict(sides: Sides<'_>, node: &NodeName, delta: &mut Delta) {
+pub(super) fn evict(sides: Sides<'_>, node: &NodeName, delta: &mut Delta, is_new_runtime: bool) {
     let Delta::Work(work) = &mut *delta else { return };
     let Task::Unit { action: Action::RestartUnit { unit, .. }, pods, .. } = &mut work.task else { return };
-    if &**unit != "kubelet.service" || !(is_of_another_minor(sides, node) || has_less_room(sides, node)) {
+    if &**unit != "kubelet.service"
+        || !(is_new_runtime || is_of_another_minor(sides, node) || has_less_room(sides, node))
+    {
         return;
     }
     match &sides.observed.api {
@@ -130,6 +136,18 @@ pub(super) fn evict(sides: Sides<'_>, node: &NodeName, delta: &mut Delta) {
         Fact::Known(_) | Fact::Absent => {}
         Fact::Unknown(why) => *delta = Delta::blocked(format!("the API answers, so that its pods can leave: {why}")),
     }
+}
+
+/// Returns whether a running containerd is replaced by containerd 2. Hosts don't report its version, so it may be 1.7.
+pub(super) fn gets_new_runtime(sides: Sides<'_>, node: &NodeName) -> bool {
+    let is_replaced = || {
+        let wanted =
+            sides.desired.resource(sides.desired.find(&ResourceId::node(node, key::unit(CONTAINERD)))?).unit()?;
+        let program = wanted.inputs.iter().find(|input| input.path.ends_with("/containerd"))?;
+        let stamp = sides.observed.host(node)?.units.get(CONTAINERD)?.known()?.stamp.as_ref()?;
+        Some(!stamp.0.contains_key(&*program.path))
+    };
+    sides.release.has_containerd_2 && is_replaced() == Some(true)
 }
 
 /// Returns whether the running kubelet has another minor version than the wanted one.

@@ -9,6 +9,7 @@ mod draft;
 mod edges;
 mod hold;
 mod place;
+mod reboots;
 #[cfg(test)]
 mod tests;
 mod units;
@@ -70,6 +71,7 @@ pub(crate) fn expand(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle], ex
     let mut drafts = place::drafts_of_changes(sides, deltas, changing);
     extras.iter().for_each(|extra| place::add_extra_steps(&mut drafts, extra));
     edges::connect(sides, deltas, changing, &mut drafts);
+    reboots::connect(sides, &mut drafts);
     units::assign_units(sides, deltas, changing, &mut drafts);
     let wanted = changing.iter().map(|handle| (sides.desired.id(*handle).to_string(), &deltas[handle.index()]));
     let extras = extras.iter().map(|extra| (extra.id.clone(), &extra.delta));

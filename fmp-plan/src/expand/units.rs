@@ -96,9 +96,10 @@ fn nodes_with_first_members(drafts: &Drafts) -> BTreeSet<NodeName> {
     births.filter_map(|(_, step)| step.subject.node().cloned()).collect()
 }
 
-/// The budget for what `step` takes away.
+/// The budget for what `step` takes away. A reboot lies within the drain of its node, also on a main: the order of steps keeps the
+/// reboots of mains apart.
 fn budget_of_step(step: &Step) -> Option<Budget> {
-    if matches!(step.action, Action::UncordonNode { .. }) {
+    if matches!(step.action, Action::UncordonNode { .. } | Action::Reboot { .. }) {
         return Some(Budget::Works);
     }
     Budget::of(&step.disrupts)

@@ -84,6 +84,8 @@ fn consent_of_step(plan: &Plan, step: &Step) -> Option<String> {
         | Action::StoreImage { .. }
         | Action::PullImage { .. }
         | Action::InstallPackages { .. }
+        | Action::UpdatePackages { .. }
+        | Action::Reboot { .. }
         | Action::MakeVolume { .. }
         | Action::MountVolume { .. }
         | Action::GrowVolume { .. }

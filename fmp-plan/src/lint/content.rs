@@ -65,6 +65,19 @@ const fn is_disk_name_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.' | ':' | '+' | '=' | '@')
 }
 
+fn is_stable(disk: &str) -> bool {
+    disk.strip_prefix("/dev/disk/by-id/").is_some_and(|name| name.chars().all(is_disk_name_char))
+}
+
+fn is_logical(disk: &str) -> bool {
+    let of_lvm = |word: &str| {
+        word.starts_with(|c: char| c.is_ascii_lowercase())
+            && word.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '-'))
+    };
+    let names = disk.strip_prefix("/dev/").and_then(|names| names.split_once('/'));
+    names.is_some_and(|(group, volume)| of_lvm(group) && of_lvm(volume))
+}
+
 fn invalid_name(action: &Action) -> Option<&str> {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_.@".contains(c);
     let graphic = |text: &str| !text.is_empty() && text.chars().all(|c| c.is_ascii_graphic());
@@ -75,22 +88,12 @@ fn invalid_name(action: &Action) -> Option<&str> {
     let is_mount = |unit: &str| {
         unit.strip_suffix(".mount").is_some_and(|stem| !stem.is_empty() && stem.chars().all(|c| plain(c) || c == '\\'))
     };
-    let is_stable =
-        |disk: &str| disk.strip_prefix("/dev/disk/by-id/").is_some_and(|name| name.chars().all(is_disk_name_char));
-    let of_lvm = |word: &str| {
-        word.starts_with(|c: char| c.is_ascii_lowercase())
-            && word.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '-'))
-    };
-    let is_logical = |disk: &str| {
-        let names = disk.strip_prefix("/dev/").and_then(|names| names.split_once('/'));
-        names.is_some_and(|(group, volume)| of_lvm(group) && of_lvm(volume))
-    };
     let (name, good): (&str, bool) = match action {
         Action::StartUnit { unit }
         | Action::RestartUnit { unit, .. }
         | Action::ReloadUnit { unit }
         | Action::EnableUnit { unit } => (unit, is_unit(unit)),
-        Action::StopUnits { units } => match units.iter().find(|unit| !is_unit(unit)) {
+        Action::StopUnits { units } | Action::Reboot { units } => match units.iter().find(|unit| !is_unit(unit)) {
             Some(unit) => (unit, false),
             None => ("no unit", !units.is_empty()),
         },
@@ -107,6 +110,13 @@ fn invalid_name(action: &Action) -> Option<&str> {
             Some(wrong) => (wrong, false),
             None => ("no package", !packages.is_empty()),
         },
+        Action::UpdatePackages { versions, from, .. } => {
+            let wrong = versions.iter().flat_map(<[_; 2]>::from).find(|word| !is_word_of_package(word, "+-._:~^"));
+            match wrong.map(|word| &**word).or_else(|| invalid_package_name(&[], from, is_unit)) {
+                Some(wrong) => (wrong, false),
+                None => ("no package", !versions.is_empty()),
+            }
+        }
         Action::MakeVolume { disk, group: None, .. } | Action::GrowVolume { disk, group: None, .. } => {
             (disk, is_stable(disk))
         }
@@ -133,12 +143,16 @@ fn invalid_package_name<'a>(
     from: &'a PackagesFrom,
     is_unit: impl Fn(&str) -> bool,
 ) -> Option<&'a str> {
-    let begins = |c: char| c.is_ascii_alphanumeric();
-    let good = |name: &str| name.starts_with(begins) && name.chars().all(|c| begins(c) || "+-._".contains(c));
     let names = packages.iter().map(|package| &*package.name).chain(from.files().iter().map(|file| &*file.package));
     let units = packages.iter().flat_map(|package| &package.quiet).map(|unit| &**unit);
     let wrong_unit = units.into_iter().find(|unit| !is_unit(unit));
-    names.into_iter().find(|name| !good(name)).or(wrong_unit)
+    names.into_iter().find(|name| !is_word_of_package(name, "+-._")).or(wrong_unit)
+}
+
+/// Whether a name or a version begins with a letter or digit, and has no other characters than these and `signs`.
+fn is_word_of_package(word: &str, signs: &str) -> bool {
+    let begins = |c: char| c.is_ascii_alphanumeric();
+    word.starts_with(begins) && word.chars().all(|c| begins(c) || signs.contains(c))
 }
 
 /// Checks that the plan has exactly the texts that its steps write, and that no two steps of a host write the same

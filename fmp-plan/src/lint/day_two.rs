@@ -14,6 +14,8 @@ struct NodeSteps {
     cordon: Vec<usize>,
     drain: Vec<usize>,
     kubelet: Vec<usize>,
+    update: Vec<usize>,
+    reboot: Vec<usize>,
     uncordon: Vec<usize>,
     stop: Vec<usize>,
     /// `stop_etcd` has the steps of `stop` that stop etcd. `stop_apiserver` has those that stop an apiserver but not
@@ -44,6 +46,7 @@ pub(super) fn check(graph: &Graph<'_>, findings: &mut Findings) {
     }
     for steps in steps_of_nodes.values() {
         steps.check_drained_node(graph, findings);
+        steps.check_rebooted_node(graph, findings);
         steps.check_leaving_node(graph, findings);
         check_order(graph, Rule::Volume, (&steps.make, &steps.mount), findings);
         check_order(graph, Rule::Volume, (&steps.mount, &steps.grow), findings);
@@ -53,9 +56,22 @@ pub(super) fn check(graph: &Graph<'_>, findings: &mut Findings) {
             check_order(graph, Rule::StartOrder, (&installs.collect::<Vec<_>>(), &[*user]), findings);
         }
     }
+    check_reboots_of_mains(graph, findings);
     if graph.plan.budgets.get(&crate::step::Budget::Mains).is_some_and(|mains| *mains != 1) {
         findings.add(Rule::Budget, "mains", "the budget must be 1: only one main may be disrupted at a time");
     }
+}
+
+fn has_unit(action: &Action, unit: &str) -> bool {
+    matches!(action, Action::Reboot { units } if units.iter().any(|own| **own == *unit))
+}
+
+/// Checks that no two mains can reboot at the same time. Their reboots use the budget for nodes, which may have several slots.
+fn check_reboots_of_mains(graph: &Graph<'_>, findings: &mut Findings) {
+    let reboots = graph.steps().filter(|(_, step)| has_unit(&step.action, "etcd.service"));
+    let mut reboots: Vec<usize> = reboots.map(|(at, _)| at).collect();
+    reboots.sort_by_cached_key(|at| graph.all_before(*at).len());
+    reboots.windows(2).for_each(|pair| check_order(graph, Rule::Emptying, pair.split_at(1), findings));
 }
 
 impl NodeSteps {
@@ -65,6 +81,8 @@ impl NodeSteps {
         match action {
             Action::CordonNode { .. } => self.cordon.push(at),
             Action::DrainNode { .. } => self.drain.push(at),
+            Action::UpdatePackages { .. } => self.update.push(at),
+            Action::Reboot { .. } => self.reboot.push(at),
             Action::UncordonNode { .. } => self.uncordon.push(at),
             Action::RestartUnit { unit, .. } | Action::StartUnit { unit } => self.add_start(at, action, unit),
             Action::StopUnits { .. } => {
@@ -116,6 +134,18 @@ impl NodeSteps {
         check_order(graph, Rule::Emptying, (&self.kubelet, &self.uncordon), findings);
         if self.uncordon.is_empty() && self.delete.is_empty() {
             findings.add(Rule::Emptying, &graph.step(*drain).id, "drains a node that no step uncordons or deletes");
+        }
+    }
+
+    /// Checks the order on a host that reboots: drain, update, reboot, uncordon. A host without a kubelet has no pods to drain.
+    fn check_rebooted_node(&self, graph: &Graph<'_>, findings: &mut Findings) {
+        let (drain, update, reboot) = (&self.drain[..], &self.update[..], &self.reboot[..]);
+        for order in [(drain, update), (drain, reboot), (update, reboot), (reboot, &self.uncordon)] {
+            check_order(graph, Rule::Emptying, order, findings);
+        }
+        let undrained = reboot.iter().map(|at| graph.step(*at)).filter(|_| drain.is_empty());
+        for step in undrained.filter(|step| has_unit(&step.action, "kubelet.service")) {
+            findings.add(Rule::Emptying, &step.id, "reboots a node that no step drains");
         }
     }
 

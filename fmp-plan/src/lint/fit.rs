@@ -79,7 +79,7 @@ fn check_unit(plan: &Plan, step: &Step, findings: &mut Findings) {
     let renewed = matches!(step.action, Action::IssueCertificates { .. });
     let has_part =
         |unit: &Disruption| renewed || gathered && restarts(plan, unit) || around && disrupts_something(plan, unit);
-    let due = (!step.disrupts.is_empty()).then(|| table::budget(&step.disrupts));
+    let due = (!step.disrupts.is_empty()).then(|| table::budget(&step.action, &step.disrupts));
     match (&step.unit, due) {
         // First members wait for each other, so none of their steps may wait for a slot.
         (None, Some(_)) if starts_first_member(plan, node) => {}
@@ -155,7 +155,13 @@ fn check_watch(step: &Step, findings: &mut Findings) {
     let right = match (step.action.describe().awaits, &step.watch) {
         (Awaits::Nothing, watch) => watch.is_none(),
         (_, None) => false,
-        (Awaits::Machine, Some(check)) => matches!(check, Check::MachineUp { .. }),
+        (Awaits::Machine, Some(check)) => match (&step.action, check) {
+            (Action::Reboot { units }, Check::Booted { units: checks, .. }) => {
+                units.iter().all(|unit| checks.iter().any(|check| table::confirms_start(check, unit)))
+            }
+            (Action::Reboot { .. }, _) => false,
+            (_, check) => matches!(check, Check::MachineUp { .. }),
+        },
         (Awaits::Voter, Some(check)) => matches!(check, Check::EtcdHealthy { .. }),
         (Awaits::Unit(unit), Some(check)) => table::confirms_start(check, unit),
     };

@@ -70,7 +70,7 @@ pub enum Rule {
     Birth,
     /// The plan has every consent that its actions need.
     Consent,
-    /// A node is cordoned, drained, restarted and uncordoned, in this order.
+    /// A node is cordoned, drained, restarted or rebooted, and uncordoned, in this order. Mains reboot one after the other.
     Emptying,
     /// A node that leaves is drained, stopped, removed from etcd and deleted from the API, and then loses its keys, in
     /// this order. Only an etcd member that answers is removed before its unit stops.

@@ -65,8 +65,12 @@ pub(super) fn takes_away(node: &NodeName, action: &Action) -> BTreeSet<Capabilit
     };
     match action {
         Action::RestartUnit { unit, before: UnitBefore::Active } => unit_takes(unit),
-        Action::StopUnits { units } => units.iter().flat_map(|unit| unit_takes(unit)).collect(),
-        Action::CordonNode { .. } | Action::DrainNode { .. } => [Capability::Pods(node.clone())].into(),
+        Action::StopUnits { units } | Action::Reboot { units } => {
+            units.iter().flat_map(|unit| unit_takes(unit)).collect()
+        }
+        Action::CordonNode { .. } | Action::DrainNode { .. } | Action::UpdatePackages { .. } => {
+            [Capability::Pods(node.clone())].into()
+        }
         Action::RemoveEtcdMember { .. }
         | Action::AddEtcdLearner { .. }
         | Action::StartEtcdLearner { .. }
@@ -76,8 +80,8 @@ pub(super) fn takes_away(node: &NodeName, action: &Action) -> BTreeSet<Capabilit
     }
 }
 
-/// The budget for a disruption that takes these capabilities away.
-pub(super) fn budget(takes: &BTreeSet<Capability>) -> Budget {
+/// The budget for an action that takes these capabilities away. A main reboots within the slot in which it was drained.
+pub(super) fn budget(action: &Action, takes: &BTreeSet<Capability>) -> Budget {
     let is_of_the_node = |capability: &Capability| match capability {
         Capability::Pods(_) => true,
         Capability::Voter(_)
@@ -86,7 +90,11 @@ pub(super) fn budget(takes: &BTreeSet<Capability>) -> Budget {
         | Capability::Scheduler(_)
         | Capability::Membership(_) => false,
     };
-    if takes.iter().all(is_of_the_node) { Budget::Works } else { Budget::Mains }
+    if matches!(action, Action::Reboot { .. }) || takes.iter().all(is_of_the_node) {
+        Budget::Works
+    } else {
+        Budget::Mains
+    }
 }
 
 /// The node on which a check looks.
@@ -97,7 +105,8 @@ pub(super) const fn node_of_check(check: &Check) -> &NodeName {
         | Check::EtcdHealthy { node }
         | Check::ApiReady { node }
         | Check::NodeReady { node }
-        | Check::MachineUp { node } => node,
+        | Check::MachineUp { node }
+        | Check::Booted { node, .. } => node,
     }
 }
 
@@ -108,6 +117,6 @@ pub(super) fn confirms_start(check: &Check, started: &str) -> bool {
         Check::EtcdHealthy { .. } => started == "etcd.service",
         Check::ApiReady { .. } => started == "kube-apiserver.service",
         Check::NodeReady { .. } => started == "kubelet.service",
-        Check::MachineUp { .. } => false,
+        Check::MachineUp { .. } | Check::Booted { .. } => false,
     }
 }

@@ -16,6 +16,7 @@ impl PartialEq for Reason {
 }
 
 /// Returns a reason in words.
+#[expect(clippy::too_many_lines, reason = "one match shows all reasons side by side")]
 pub(crate) fn reason(reason: &Reason) -> String {
     match reason {
         Reason::Words { words } => words.clone(),
@@ -47,6 +48,9 @@ pub(crate) fn reason(reason: &Reason) -> String {
         Reason::OtherTag { wanted } => format!("the tag is another manifest than {}", wanted.short()),
         Reason::InstallationCutOff { state: None } => "its installation was cut off".to_owned(),
         Reason::InstallationCutOff { state: Some(state) } => format!("it is {state}: its installation was cut off"),
+        Reason::PackageUpdate { package, version } => format!("{package} has an update to {version}"),
+        Reason::RebootRequired => "the host asks for a reboot".to_owned(),
+        Reason::NewRuntime => "containerd is replaced".to_owned(),
         Reason::NewVolume { filesystem, disk, over, bytes } => {
             let over = if over.is_empty() { String::new() } else { format!(" over {}", over.join(", ")) };
             let size = bytes.map(|bytes| format!(" with {}", Gb(bytes))).unwrap_or_default();

@@ -68,6 +68,13 @@ pub enum Reason {
     /// one.
     InstallationCutOff { state: Option<String> },
 
+    /// A package of the operating system has an update to this version.
+    PackageUpdate { package: String, version: String },
+    /// The operating system asks for a reboot.
+    RebootRequired,
+    /// The node gets another release of containerd 2, which must not start beneath running pods.
+    NewRuntime,
+
     /// A file system has to be made on a disk, or on a logical volume over several disks. `bytes` is the size of these disks.
     NewVolume { filesystem: Filesystem, disk: String, over: Vec<String>, bytes: Option<u64> },
     /// The file of a unit that mounts a volume differs.

@@ -23,6 +23,7 @@ fn of_files(written: usize, removed: usize) -> String {
 }
 
 /// Describes an action in a few words.
+#[expect(clippy::too_many_lines, reason = "one match shows all actions side by side")]
 pub(crate) fn action(action: &Action) -> String {
     match action {
         Action::CreateMachine { vm, .. } => machine(vm.as_ref()),
@@ -65,6 +66,11 @@ pub(crate) fn action(action: &Action) -> String {
                 }
             }
         }
+        Action::UpdatePackages { versions, from, .. } => {
+            let packages = if versions.len() == 1 { "package" } else { "packages" };
+            format!("update {} {packages} from the {}", versions.len(), from.as_str())
+        }
+        Action::Reboot { .. } => "reboot".to_owned(),
         Action::MakeVolume { disk, filesystem, group: None, .. } => {
             format!("make {filesystem} on {disk}, which is empty")
         }
@@ -127,6 +133,7 @@ pub(crate) fn check(check: &Check) -> String {
         Check::ApiReady { .. } => "the apiserver is ready".to_owned(),
         Check::NodeReady { .. } => "the node is Ready".to_owned(),
         Check::MachineUp { .. } => "the machine answers".to_owned(),
+        Check::Booted { .. } => "it is back and works".to_owned(),
     }
 }
 

@@ -53,10 +53,11 @@ fn detail_lines(step: &Step) -> Vec<String> {
                 let quiet = package.quiet.iter().map(|unit| format!(", keep {unit} off"));
                 format!("{manager}: {}{}", package.name, quiet.collect::<String>())
             };
-            let file = |file: &PackageFile| {
-                format!("file: {} {}, {} bytes, {}", file.package, file.version, file.bytes, file.digest)
-            };
-            packages.iter().map(one).chain(from.files().iter().map(file)).collect()
+            packages.iter().map(one).chain(from.files().iter().map(package_file_line)).collect()
+        }
+        Action::UpdatePackages { manager, versions, from } => {
+            let updates = versions.iter().map(|(package, version)| format!("{manager}: {package} {version}"));
+            updates.chain(from.files().iter().map(package_file_line)).collect()
         }
         Action::MakeVolume { disk, uuid, before, group, .. } => {
             let seen = before.iter().map(disk_line);
@@ -86,6 +87,10 @@ fn detail_lines(step: &Step) -> Vec<String> {
         }
         _ => Vec::new(),
     }
+}
+
+fn package_file_line(file: &PackageFile) -> String {
+    format!("file: {} {}, {} bytes, {}", file.package, file.version, file.bytes, file.digest)
 }
 
 /// Describes a disk as it was when the plan was made.

@@ -144,8 +144,10 @@ fn object_name(key: &str) -> String {
 fn restarted_units(plan: &Plan) -> Vec<String> {
     let mut restarted = Affected::default();
     for step in &plan.steps {
-        if let Action::RestartUnit { unit, before: UnitBefore::Active } = &step.action {
-            restarted.add(&**unit, step.node(), "");
+        match &step.action {
+            Action::RestartUnit { unit, before: UnitBefore::Active } => restarted.add(&**unit, step.node(), ""),
+            Action::Reboot { .. } => restarted.add("the operating system", step.node(), ""),
+            _ => {}
         }
     }
     restarted.lines()

@@ -16,8 +16,9 @@ use super::{
 };
 use crate::{
     Action, Plan, Standing, Step, StepId,
-    plan::{Change, FORMAT, FORMATS},
+    plan::{Change, FORMAT, FORMATS, Verb},
     step::Budget,
+    updates::SYSTEM,
 };
 
 /// Returns the whole plan as text, in the plan's own format.
@@ -176,6 +177,8 @@ fn step_of_resource(plan: &Plan, resource: &str) -> String {
         "certificate" => "certificates",
         "package" => "packages",
         "trust" => "trust",
+        SYSTEM if known(&format!("{resource}/update")) => "system/update",
+        SYSTEM => "system/reboot",
         // Other resources, such as etcd's unit, belong to the last step of the chain for the etcd member. This chain also
         // starts the unit.
         _ => {
@@ -198,7 +201,11 @@ fn changes_file(plan: &Plan, id: &str, path: &str) -> bool {
 
 fn step_lines((plan, words): (&Plan, &Words), step: &Step, changes: &[&Change], after: Vec<&StepId>) -> Vec<String> {
     let own = step.id.as_str().split_once('/').map_or(step.id.as_str(), |(_, own)| own);
-    let verb = changes.iter().map(|change| change.verb).max().unwrap_or(crate::plan::Verb::Create);
+    let verb = match step.action {
+        Action::UpdatePackages { .. } => Verb::Update,
+        Action::Reboot { .. } => Verb::Restart,
+        _ => changes.iter().map(|change| change.verb).max().unwrap_or(Verb::Create),
+    };
     let mut lines = vec![format!("{} {own}: {}", words::sign(verb), (words.action)(&step.action))];
     lines.extend(changes.iter().flat_map(|change| change_lines(step, change, words)));
     if let Some(unit) = &step.unit {
@@ -221,7 +228,7 @@ fn change_lines(step: &Step, change: &Change, words: &Words) -> Vec<String> {
     let own = change.id.split_once('/').map_or(change.id.as_str(), |(_, own)| own);
     let mut lines = Vec::new();
     let gathered = matches!(step.action, Action::WriteFiles { .. });
-    if step.id.as_str() != change.id && (gathered || !change.reasons.is_empty()) {
+    if step.id.as_str() != change.id && own != SYSTEM && (gathered || !change.reasons.is_empty()) {
         lines.push(format!("  {} {own}", words::sign(change.verb)));
     }
     let depth = if lines.is_empty() { "  " } else { "    " };

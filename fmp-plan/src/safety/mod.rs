@@ -68,6 +68,7 @@ pub(crate) fn disrupted(node: &NodeName, action: &Action) -> BTreeSet<Capability
         Disrupts::Units(units) => units.iter().flat_map(|unit| capabilities_of_unit(node, unit)).collect(),
         Disrupts::Membership => BTreeSet::from([Capability::Voter(node.clone()), Capability::Membership(node.clone())]),
         Disrupts::Pods(node) => BTreeSet::from([Capability::Pods(node.clone())]),
+        Disrupts::System => BTreeSet::from([Capability::Pods(node.clone())]),
     }
 }
 

@@ -18,8 +18,9 @@ use fmp_core::{
 use self::position::Position;
 use crate::{
     Inputs, Plan,
+    diff::Release,
     plan::Note,
-    safety::{EtcdReleases, begins_minor_upgrade},
+    safety::{EtcdReleases, begins_minor_upgrade, release_numbers},
 };
 
 const SUBJECT_OF_NOTES: &str = "upgrade";
@@ -46,6 +47,13 @@ pub struct HopPlan {
     pub begins_hop: bool,
     /// The plan.
     pub plan: Plan,
+}
+
+impl HopPlan {
+    /// The last hop of `route` that the cluster has begun before this plan. It may be unfinished.
+    pub fn present<'a>(&self, route: &'a Route) -> &'a Hop {
+        &route.hops()[self.hop.saturating_sub(self.begins_hop.into())]
+    }
 }
 
 impl<'a> Goal<'a> {
@@ -82,12 +90,17 @@ impl<'a> Goal<'a> {
             let Lowered { desired, waiting } = &*lower(hop, &spec)?;
             let inputs = Inputs { spec: &spec, bundle: self.route.bundle(), desired, silent: waiting, observed };
             let etcd = EtcdReleases { wanted: hops[hop].etcd().to_owned(), running: running.clone() };
-            let mut plan = crate::plan_with_etcd(inputs, self.unread, &etcd);
-            if hops.len() > 1 && !(hop == hops.len() - 1 && hop == reached && is_complete) {
+            let containerd = hops[hop].lock.entry("containerd").and_then(|entry| release_numbers(&entry.version));
+            let has_containerd_2 = containerd.is_some_and(|[major, ..]| major >= 2);
+            let release = Release { etcd, has_containerd_2, has_later_hops: hop + 1 < hops.len() };
+            let mut plan = crate::plan_with_release(inputs, self.unread, &release);
+            let has_arrived = !release.has_later_hops && hop == reached && is_complete;
+            if !self.route.is_direct() && !has_arrived {
                 plan.notes.splice(0..0, notes(hops, hop));
             }
             // A cluster may be one minor version older than the first hop.
-            let begins_hop = hop > reached || (hop == 0 && hops.len() > 1 && begins_minor_upgrade(&spec, observed));
+            let begins_hop =
+                hop > reached || (hop == 0 && !self.route.is_direct() && begins_minor_upgrade(&spec, observed));
             Ok(HopPlan { hop, begins_hop, plan })
         };
         let Some(next_hop) = hops.get(reached + 1).filter(|_| is_complete) else { return plan_for(reached) };

@@ -164,7 +164,7 @@ for kind in image stored-image etcd-member unit volume certificate file artifact
 done
 systemctl daemon-reload
 remove_folders /run/fmp/stamp
-rm -f ./run/fmp/etcd-permit.env
+rm -f ./run/fmp/etcd-permit.env ./run/fmp/updates
 # Earlier releases of FMP left kubectl's cache of this cluster's API. Caches of other clusters are kept.
 cache=./root/.kube/cache
 for folder in "$cache"/discovery/127.0.0.1_*; do remove_folders "${folder#.}"; done

@@ -67,6 +67,9 @@ const FOLDERS: &str = include_str!("folders.sh");
 /// The shell functions that remove what pods and the cluster's network have left in the kernel.
 const NETWORK: &str = include_str!("network.sh");
 
+/// The shell functions that find out whether the operating system waits for updates or for a reboot.
+const UPDATES: &str = include_str!("updates.sh");
+
 /// The shell function that computes a digest, for scripts that read or write large files.
 const SUM: &str = include_str!("sum.sh");
 

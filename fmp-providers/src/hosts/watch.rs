@@ -74,6 +74,13 @@ pub(super) async fn watch(
                 .await
         }
         Check::MachineUp { node } => Wait::new(hosts, node, MACHINE_TIMEOUT_S)?.machine().await,
+        Check::Booted { node, units } => {
+            Wait::new(hosts, node, MACHINE_TIMEOUT_S)?.machine().await?;
+            for unit in units {
+                Box::pin(watch(hosts, program, unit)).await?;
+            }
+            Ok(Watched::Holds)
+        }
     }
 }
 

@@ -93,7 +93,7 @@ impl Case {
     /// Fails if the bundle lacks a program or image that the cluster needs.
     pub fn mirror(&self, observed: &Observed, pace: Pace) -> Result<World, LowerError> {
         let hops = self.route.hops();
-        let hop = if hops.len() == 1 { 0 } else { self.plan_hop(observed)?.hop };
+        let hop = if self.route.is_direct() { 0 } else { self.plan_hop(observed)?.hop };
         let spec = hops[hop].spec(&self.spec);
         Ok(World::mirror(&spec, &self.lower_hop(hop, &spec, observed)?.desired, observed, pace))
     }

@@ -52,7 +52,7 @@ const fn usual_duration_ms(action: &Action) -> u64 {
         Action::WriteFiles { .. } => 80,
         Action::StartUnit { .. } | Action::RestartUnit { .. } => 250,
         // A few packages are unpacked and configured.
-        Action::InstallPackages { .. } => 20_000,
+        Action::InstallPackages { .. } | Action::UpdatePackages { .. } => 20_000,
         // The tables of a file system of a few terabytes are written, or all of etcd's database.
         Action::MakeVolume { .. } | Action::SaveEtcd { .. } => 3_000,
         Action::StopUnits { .. } => 2_000,
@@ -83,6 +83,6 @@ pub(super) const fn watch_timeout_ms(check: &Check) -> u64 {
     match check {
         Check::UnitActive { .. } | Check::Listening { .. } | Check::ApiReady { .. } => 180_000,
         Check::EtcdHealthy { .. } | Check::NodeReady { .. } => 300_000,
-        Check::MachineUp { .. } => 600_000,
+        Check::MachineUp { .. } | Check::Booted { .. } => 600_000,
     }
 }

@@ -196,7 +196,9 @@ impl Simulation {
         let is_after_fault = self.last_fault_ms.is_some_and(|fault| fault >= seen_ms);
         self.invariants.judge_step(&AppliedStep { step, seen, before, after, is_after_fault, spec: &self.case.spec });
         self.note(|| format!("host: {} of fmp {} ends as {applied:?} ({fate:?})", step.id, who.0));
-        let unheard = fate == Fate::Unheard || node.as_ref().is_some_and(|node| !self.world.is_reached(node));
+        // A host answers before it shuts down.
+        let is_cut_off = |node| !self.world.is_reached(node) && !matches!(step.action, Action::Reboot { .. });
+        let unheard = fate == Fate::Unheard || node.as_ref().is_some_and(is_cut_off);
         match (applied, &node) {
             (Ok(_), Some(node)) if unheard => {
                 self.report_failure(who, at, &lost_connection(node), latency::CONNECTION_TIMEOUT_MS);

@@ -134,7 +134,8 @@ impl Simulation {
         }
         // FMP cordons and drains a Node only for a later step. So both are planned again until this step has succeeded.
         let is_left = |node: &NodeName, step: &Step| {
-            let needs_drain = step.action.starts() == Some(KUBELET) || matches!(step.action, Action::DrainNode { .. });
+            let needs_drain = step.action.starts() == Some(KUBELET)
+                || matches!(step.action, Action::DrainNode { .. } | Action::Reboot { .. });
             needs_drain && step.node() == Some(node) && !done_steps.done.contains_key(&step.id)
         };
         let is_half = |step: &Step| match &step.action {

@@ -19,6 +19,8 @@ mod mistakes;
 mod orders;
 pub(crate) mod play;
 #[cfg(test)]
+mod reboots;
+#[cfg(test)]
 mod restored;
 #[cfg(test)]
 mod rotations;

@@ -19,6 +19,9 @@ const WINDOW_MS: u64 = 40_000;
 /// Milliseconds after which all faults end.
 const FAULTS_END_MS: u64 = 180_000;
 
+/// Milliseconds that the reboots of a cluster take, roughly.
+const REBOOTS_MS: u64 = 600_000;
+
 /// The largest number of rounds that a cluster may need after all faults have ended. An interrupted step needs one round, and
 /// problems that this round reveals need another. etcd members that join one by one need two rounds each.
 const MAX_ROUNDS: usize = 8;
@@ -69,6 +72,7 @@ pub fn run_of(deck: Deck, catalog: &mut Catalog, seed: u64) -> Result<Report, Se
         Deck::DayTwo | Deck::Upkeep | Deck::Route => {
             Swarm::draw_for_all(seed, &case.spec, duration_without_faults_ms(catalog, &drawn)?)
         }
+        Deck::Reboots => Swarm::draw_for_all(seed, &case.spec, REBOOTS_MS),
         Deck::DataLoss => Swarm::draw_losses(seed, &case.spec, FAULTS_END_MS),
         Deck::Rotation => Swarm::draw_rotation(seed, &case.spec, FAULTS_END_MS),
     };
@@ -119,8 +123,11 @@ fn play(
     swarm: Arc<Swarm>,
     trace: Trace,
 ) -> Result<Report, SetupError> {
-    let case = catalog.wanted(&drawn)?;
+    let mut case = catalog.wanted(&drawn)?;
     let mut world = initial_world(catalog, &drawn, &case)?;
+    if deck == Deck::Reboots {
+        case = add_updates(&mut world, &case, seed)?;
+    }
     add_user_changes(&mut world, &drawn, (deck, seed));
     change_world_before_run(&mut world, &drawn);
     let mut sim = Simulation::new(case.clone(), world, swarm.clone(), seed);
@@ -132,6 +139,7 @@ fn play(
     }
     let healed_ms = match deck {
         Deck::First | Deck::Minors | Deck::DataLoss | Deck::Rotation => FAULTS_END_MS,
+        Deck::Reboots => 2 * REBOOTS_MS,
         Deck::DayTwo | Deck::Upkeep | Deck::Route => {
             FAULTS_END_MS.max(duration_without_faults_ms(catalog, &drawn)? * 2)
         }
@@ -139,7 +147,7 @@ fn play(
     let SimulationResult { mut violations, counts, converged, rounds, trace } =
         play_through(sim, healed_ms, &mut |_| {});
     match deck {
-        Deck::First | Deck::Minors | Deck::DayTwo | Deck::Upkeep | Deck::Route => {}
+        Deck::First | Deck::Minors | Deck::DayTwo | Deck::Upkeep | Deck::Route | Deck::Reboots => {}
         Deck::DataLoss => violations.retain(Violation::concerns_data),
         Deck::Rotation => {
             violations.retain(|found| found.concerns_data() || matches!(found, Violation::QuorumTaken(_)));
@@ -230,6 +238,22 @@ fn add_user_changes(world: &mut World, drawn: &Drawn, (deck, seed): (Deck, u64))
         let replicas = 1 + usize::try_from(stream.below(drawn.shape.works.into())).unwrap_or_default();
         world.deploy(replicas, if works > 1 { replicas - 1 } else { 0 });
     }
+}
+
+/// Lets most hosts wait for an update or for a reboot. Returns the case that allows both, for half of the work nodes at a time.
+fn add_updates(world: &mut World, case: &Case, seed: u64) -> Result<Arc<Case>, SetupError> {
+    let mut stream = Stream::new(seed, "updates");
+    for node in case.spec.nodes.keys() {
+        match stream.below(5) {
+            0 | 1 => world.require_reboot(node),
+            2 | 3 => ["libc6", "openssl"].iter().for_each(|package| world.publish_update(node, package, "2")),
+            _ => {}
+        }
+    }
+    let mut spec = case.spec.clone();
+    (spec.maintenance.reboots, spec.maintenance.security_updates) = (true, true);
+    spec.maintenance.max_unavailable = u16::try_from(spec.workers().count().div_ceil(2)).ok();
+    Ok(Arc::new(Case::new(spec, case.lock.clone())?))
 }
 
 /// Starts controllers repeatedly while faults come and go. Returns `true` if neither changes nor faults are left.

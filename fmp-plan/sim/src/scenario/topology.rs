@@ -48,6 +48,8 @@ pub enum Deck {
     Minors,
     /// Upgrades from Kubernetes 1.29 to the newest version, hop by hop. Faults can begin at any time of the upgrade.
     Route,
+    /// Hosts that wait for security updates or for a reboot, alone or during an upgrade.
+    Reboots,
 }
 
 /// A scenario without its faults.
@@ -178,6 +180,7 @@ impl Drawn {
                 Self::renewal_or_cold_start(&mut Stream::new(seed, "upkeep")).with_environment_and_disks(seed)
             }
             Deck::Route => Self::whole_route(&mut Stream::new(seed, "route")).with_environment_and_disks(seed),
+            Deck::Reboots => Self::reboots(&mut Stream::new(seed, "reboots")).with_environment_and_disks(seed),
             Deck::DataLoss => Self::data_loss_scenario(&mut Stream::new(seed, "data loss")),
             Deck::Rotation => Self::complete_cluster(&mut Stream::new(seed, "rotated")),
         }
@@ -272,6 +275,15 @@ impl Drawn {
         let shape = Shape { works: stream.pick(&[1, 2]).copied().unwrap_or(1), ..Shape::usual() };
         let kubernetes = KubeVersion::KNOWN[KubeVersion::KNOWN.len() - 1];
         Self { kind: Kind::Upgrade, then: Shape { kubernetes, ..shape.clone() }, shape, replaced: None }
+    }
+
+    /// Draws a cluster that keeps its version, or goes up by one or two minor versions.
+    fn reboots(stream: &mut Stream) -> Self {
+        let shape = shape_to_install_once(stream);
+        let kubernetes =
+            stream.pick(&["1.29.15", "1.29.15", "1.30.14", "1.31.14"]).copied().unwrap_or(shape.kubernetes);
+        let kind = if kubernetes == shape.kubernetes { Kind::Change } else { Kind::Upgrade };
+        Self { kind, then: Shape { kubernetes, ..shape.clone() }, shape, replaced: None }
     }
 
     /// Draws a cluster with so few mains that some accidents affect all of them. The cluster is complete or is being installed.

@@ -14,20 +14,20 @@ use super::{
 };
 use crate::{Case, Simulation, run::RoundEnd};
 
-const NODES: [&str; 7] = ["main-1", "main-2", "main-3", "work-01", "work-02", "work-03", "work-04"];
+pub(super) const NODES: [&str; 7] = ["main-1", "main-2", "main-3", "work-01", "work-02", "work-03", "work-04"];
 
-fn upgrade(from: &'static str, to: &'static str) -> Simulation {
+pub(super) fn upgrade(from: &'static str, to: &'static str) -> Simulation {
     simulation_with_change(Shape { kubernetes: from, ..Shape::usual() }, |shape| Shape { kubernetes: to, ..shape })
 }
 
 /// Plays one `fmp apply --yes`, and returns how its last round ended.
-fn apply(sim: &mut Simulation) -> RoundEnd {
+pub(super) fn apply(sim: &mut Simulation) -> RoundEnd {
     sim.begin_in(0);
     sim.run_out();
     sim.ended().pop().unwrap()
 }
 
-fn count_in_trace(sim: &Simulation, words: &str) -> usize {
+pub(super) fn count_in_trace(sim: &Simulation, words: &str) -> usize {
     trace_text(sim).matches(words).count()
 }
 
@@ -184,4 +184,20 @@ fn a_bundle_that_lacks_a_version_on_the_route_is_refused() {
     let rest = lock.earlier().clone().into_iter().filter(|(version, _)| version.minor != 33);
     let error = Route::new(&sim.case.spec, &lock.clone().with_earlier(rest)).unwrap_err();
     assert_eq!(error.to_string(), "the bundle lacks programs of Kubernetes 1.33, which the upgrade needs");
+}
+
+#[test]
+fn containerd_2_starts_only_on_drained_nodes_although_the_kubelet_stays() {
+    let mut sim = upgrade("1.34.11", "1.34.11");
+    let mut lock = (*sim.case.lock).clone();
+    let (version, digest) = ("2.3.7".to_owned(), fmp_core::Digest::of("containerd 2"));
+    lock.insert(fmp_core::bundle::Entry { version, digest, ..lock.entry("containerd").unwrap().clone() });
+    sim.want(Arc::new(Case::new(sim.case.spec.clone(), Arc::new(lock)).unwrap()));
+    assert_eq!(apply(&mut sim), RoundEnd::InSync, "{}", trace_text(&sim));
+    let trace = trace_text(&sim);
+    for name in NODES {
+        let at = |step: &str| trace.find(&format!("{name}/unit/{step}")).unwrap_or_else(|| panic!("{step}: {trace}"));
+        assert!(at("kubelet.service/drain is done") < at("containerd.service begins"));
+        assert!(at("containerd.service is done") < at("kubelet.service/uncordon begins"));
+    }
 }

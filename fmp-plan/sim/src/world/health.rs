@@ -57,6 +57,12 @@ pub(crate) struct MachineProblems {
     /// The commands that wait for a dead disk. `None` if the disk works.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) hanging: Option<BTreeSet<String>>,
+    /// The packages that have a security update, each with its new version.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) updates: BTreeMap<String, String>,
+    /// When the machine is back from its reboot, in milliseconds since the world began.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) boots_ms: Option<u64>,
 }
 
 impl MachineProblems {

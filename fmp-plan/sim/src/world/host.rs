@@ -258,6 +258,7 @@ impl Host {
         self.power = Power::Off;
         self.boots += 1;
         self.lease = None;
+        self.ills.boots_ms = None;
         self.crashed.clear();
         self.files.retain(|path, _| !path.starts_with("/run/"));
         for unit in self.units.values_mut() {

@@ -13,6 +13,7 @@ use fmp_core::{
     resource::{Resource, Scope},
     role::paths::{ETCD_BORN, MACHINE_ID},
     spec::Spec,
+    updates::Pending,
 };
 
 use super::{
@@ -186,6 +187,7 @@ impl HostMirror<'_> {
         }
         let member = format!("member of {}", self.seen.facts.hostname);
         self.host.etcd_data = self.seen.etcd_data.then(|| Data::new(member, self.next_serial(), 0, None));
+        self.host.copy_pending(&Pending::of(self.seen));
         self.copy_volume();
         if let Some(seen) = &self.seen.packages {
             self.host.packages = seen.there.known().cloned().unwrap_or_default();

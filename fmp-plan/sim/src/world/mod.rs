@@ -33,6 +33,7 @@ mod secrets;
 mod setup;
 mod skew;
 mod standing;
+mod system;
 #[cfg(test)]
 mod tests;
 mod time;

@@ -9,7 +9,7 @@ use fmp_core::{
     Digest, NodeName,
     observed::{self, Fact, FileSeen, HostFacts, Listener, Machine, Observed, PackagesSeen, place_of_certificate},
     resource::Holding,
-    role::paths::{ETCD_BORN, MACHINE_ID, NODE_ENV, STAMPS},
+    role::paths::{ETCD_BORN, MACHINE_ID, NODE_ENV, STAMPS, UPDATES},
     spec::Environment,
 };
 use fmp_exec::{Questions, provider::HostQuestions};
@@ -64,6 +64,9 @@ impl World {
                 seen.health = ask.health.as_ref().and_then(|ask| self.host_health(node, ask));
                 seen.facts.addresses.extend(self.shared_addresses(node));
                 seen.files.extend(self.start_records(host, ask));
+                if let Some(list) = seen.files.get_mut(UPDATES) {
+                    *list = present_or_absent(host.list_of_updates());
+                }
                 if let (Some(data), Some(directory)) = (&host.etcd_data, &self.etcd_directory) {
                     seen.etcd_data = data.lies_in(directory);
                 }
@@ -152,6 +155,7 @@ impl Host {
             modules: ask.modules.clone(),
             sysctls: ask.sysctls.iter().filter_map(sysctl).collect(),
             listeners: ask.ports.iter().filter_map(listens).collect(),
+            root_free_bytes: if self.full { 0 } else { self.facts.root_free_bytes },
             clock_offset_ms: self.clock_off_s.saturating_mul(1000),
             ..self.facts.clone()
         }

@@ -32,6 +32,9 @@ const OTHER_UNITS_MS: u64 = 400;
 /// Milliseconds until voters without a leader elect one: etcd's `--election-timeout`.
 const ELECTION_MS: u64 = 1_000;
 
+/// Milliseconds from the shutdown of a machine until it starts its units again.
+const BOOT_MS: u64 = 60_000;
+
 /// Milliseconds until a bound pod is ready if its image is already on the host.
 const POD_START_MS: u64 = 3_000;
 
@@ -67,6 +70,11 @@ impl Pace {
     /// Milliseconds until voters without a leader elect one.
     pub(crate) fn election(self, serial: u64) -> u64 {
         self.varied_ms(ELECTION_MS, serial)
+    }
+
+    /// Milliseconds until a machine that reboots starts its units.
+    pub(crate) fn boot(self, serial: u64) -> u64 {
+        self.varied_ms(BOOT_MS, serial)
     }
 
     /// Milliseconds until a bound pod is ready.

@@ -31,6 +31,7 @@ impl World {
     /// a saved world was read.
     pub fn settle(&mut self) {
         self.strokes = None;
+        let boots = self.finish_reboots();
         self.start_new_members();
         let units = self.finish_unit_starts();
         let election = self.elect();
@@ -41,6 +42,6 @@ impl World {
         self.publish_authorities();
         self.register_nodes();
         let pods = self.update_pods();
-        self.due_ms = [units, election, pods].into_iter().flatten().min();
+        self.due_ms = [boots, units, election, pods].into_iter().flatten().min();
     }
 }

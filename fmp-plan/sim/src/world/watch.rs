@@ -24,6 +24,10 @@ impl World {
             }
             Check::NodeReady { node } => (self.node_is_ready(node.as_str()), format!("Node {node} to be Ready")),
             Check::MachineUp { node } => (self.check_connection(node).is_ok(), format!("the machine {node} to answer")),
+            Check::Booted { node, units } => {
+                self.check_connection(node)?;
+                return units.iter().try_fold(Watched::Holds, |_, check| self.watch(check));
+            }
         };
         if let Some(node) = check_on(check) {
             self.check_connection(node)?;
@@ -45,6 +49,6 @@ impl World {
 const fn check_on(check: &Check) -> Option<&NodeName> {
     match check {
         Check::UnitActive { node, .. } | Check::Listening { node, .. } | Check::EtcdHealthy { node } => Some(node),
-        Check::ApiReady { .. } | Check::NodeReady { .. } | Check::MachineUp { .. } => None,
+        Check::ApiReady { .. } | Check::NodeReady { .. } | Check::MachineUp { .. } | Check::Booted { .. } => None,
     }
 }

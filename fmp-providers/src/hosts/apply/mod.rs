@@ -19,6 +19,7 @@ mod nodes;
 mod objects;
 mod packages;
 pub(super) mod progress;
+mod reboot;
 mod relay;
 pub(super) mod restore;
 mod trust;
@@ -84,6 +85,7 @@ pub(super) async fn apply_in_time(work: Work<'_>, action: &Action) -> Result<App
     })
 }
 
+#[expect(clippy::too_many_lines, reason = "one match shows all actions side by side")]
 async fn apply(work: Work<'_>, action: &Action) -> Result<Applied, Failure> {
     match action {
         Action::CreateMachine { .. } | Action::StartMachine => Err(permanent_failure("a host can't create machines")),
@@ -122,6 +124,8 @@ async fn apply(work: Work<'_>, action: &Action) -> Result<Applied, Failure> {
         }
         Action::PullImage { reference, manifest } => image::pull(work, reference, *manifest).await,
         Action::InstallPackages { manager, packages, from } => packages::install(work, *manager, packages, from).await,
+        Action::UpdatePackages { manager, versions, from } => packages::update(work, *manager, versions, from).await,
+        Action::Reboot { .. } => reboot::reboot(work).await,
         Action::MakeVolume { disk, filesystem, uuid, before, group } => {
             let which = VolumeIdentity { disk, filesystem: *filesystem, uuid };
             match group {

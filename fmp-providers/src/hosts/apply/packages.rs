@@ -1,4 +1,6 @@
-//! Installs packages of the operating system.
+//! Installs and updates packages of the operating system.
+
+use std::{collections::BTreeMap, sync::Arc};
 
 use fmp_bundle::Store;
 use fmp_core::{os::Manager, resource::PackageFile};
@@ -10,6 +12,7 @@ use super::{Work, upload};
 use crate::transport::{Input, quote};
 
 const SCRIPT: &str = include_str!("scripts/packages.sh");
+const UPDATE: &str = include_str!("scripts/update.sh");
 
 /// The script that installs the packages. It runs in a separate unit on the host.
 const INSTALL: &str = include_str!("scripts/packages-install.sh");
@@ -21,18 +24,40 @@ pub(super) async fn install(
     packages: &[PackageInstall],
     from: &PackagesFrom,
 ) -> Result<Applied, Failure> {
+    let words = packages.iter().flat_map(|PackageInstall { name, quiet }| {
+        [name.to_string(), if quiet.is_empty() { "-".to_owned() } else { quiet.join(",") }]
+    });
+    run(work, SCRIPT, manager, words.collect(), from).await
+}
+
+/// Updates packages to these versions.
+pub(super) async fn update(
+    work: Work<'_>,
+    manager: Manager,
+    versions: &BTreeMap<Arc<str>, Arc<str>>,
+    from: &PackagesFrom,
+) -> Result<Applied, Failure> {
+    let words = versions.iter().map(|(package, version)| format!("{package}={version}"));
+    run(work, UPDATE, manager, words.collect(), from).await
+}
+
+/// Runs one of the two scripts. `packages` are its arguments about packages.
+async fn run(
+    work: Work<'_>,
+    script: &str,
+    manager: Manager,
+    packages: Vec<String>,
+    from: &PackagesFrom,
+) -> Result<Applied, Failure> {
     let files = from.files();
     let mut words = vec![manager.as_str().to_owned(), from.as_str().to_owned()];
-    for PackageInstall { name, quiet } in packages {
-        let units = if quiet.is_empty() { "-".to_owned() } else { quiet.join(",") };
-        words.extend([name.to_string(), units]);
-    }
+    words.extend(packages);
     words.push("--".to_owned());
     for PackageFile { package, digest, bytes, .. } in files {
         words.extend([package.to_string(), bytes.to_string(), digest.hex()]);
     }
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let script = format!("install={}\n{}\n{SCRIPT}", quote(INSTALL), work.proxy_options());
+    let script = format!("install={}\n{}\n{script}", quote(INSTALL), work.proxy_options());
     let content = contents(work.store, files).await?;
     let mut answer = work.run(work.host()?, &script, &words, content).await;
     for file in files {

@@ -18,6 +18,7 @@ mod restore;
 mod saved;
 mod secrets;
 mod survivor;
+mod updates;
 mod volumes;
 
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, process::Command};

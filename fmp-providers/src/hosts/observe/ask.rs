@@ -2,12 +2,12 @@
 
 use std::{collections::BTreeSet, fmt::Write as _};
 
-use fmp_core::{profile::Directories, resource::Holding, role::RESOLVER};
+use fmp_core::{paths, profile::Directories, resource::Holding, role::RESOLVER};
 use fmp_exec::provider::HostQuestions;
 
 use super::{facts::sysctl_path, health};
 use crate::{
-    hosts::{DISK, FOREIGN, REDACT, SUM},
+    hosts::{DISK, FOREIGN, REDACT, SUM, UPDATES},
     transport::quote,
 };
 
@@ -127,6 +127,11 @@ pub(super) fn script(ask: &HostQuestions, directories: &Directories, nonce: &str
     health::ask(ask.health.as_ref(), &mut list);
     list("nonce", &mut std::iter::once(nonce.to_owned()));
     list("deep", &mut std::iter::once(u8::from(deep).to_string()));
+    let lists_updates = ask.files.contains_key(paths::UPDATES);
+    list("updates", &mut std::iter::once(u8::from(lists_updates).to_string()));
+    if lists_updates {
+        script.push_str(UPDATES);
+    }
     script.push_str(FOREIGN);
     script.push_str(REDACT);
     script.push_str(SUM);

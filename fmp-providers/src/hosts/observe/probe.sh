@@ -1,7 +1,7 @@
 # Observes this host. The output has sections of lines; each begins with `== NAME`, and the last one is `== end`.
 #
 # The questions come before this script: variables, each with one word on a line. Paths begin with `./` and are looked up below
-# $FMP_ROOT, or below / if that is not set. Nothing is changed except a cache of digests.
+# $FMP_ROOT, or below / if that is not set. Nothing is changed except caches.
 #
 # The script starts few processes: one `stat`, one `sha256sum`, one `grep` and one `systemctl` for all answers together. `$(…)` starts one too.
 
@@ -29,6 +29,7 @@ list_paths() {
 }
 
 set +f
+[ "$updates" = 0 ] || list_updates "$deep"
 list_paths ledger ./var/lib/fmp/ledger/*
 list_paths commands ./run/fmp/running/*
 list_paths stamps ./run/fmp/stamp/*

@@ -85,8 +85,25 @@ impl World {
         }
     }
 
+    /// Makes one change on a host, unless the current step is interrupted before this change.
+    pub(super) fn change_unless_interrupted(
+        &mut self,
+        node: &NodeName,
+        change: impl FnOnce(&mut Host),
+    ) -> Result<(), Failure> {
+        if self.begin_change() {
+            change(self.running(node)?);
+        }
+        Ok(())
+    }
+
     /// The machine of a node, or an error if its disk is full.
-    fn host_with_free_disk(&mut self, node: &NodeName, path: &str, needed: u64) -> Result<&mut Host, Failure> {
+    pub(super) fn host_with_free_disk(
+        &mut self,
+        node: &NodeName,
+        path: &str,
+        needed: u64,
+    ) -> Result<&mut Host, Failure> {
         let host = self.running(node)?;
         if host.full {
             return Err(never(FailureKind::NoRoom { host: node.to_string(), path: path.to_owned(), needed }));
@@ -124,6 +141,8 @@ impl World {
             }
             Action::PullImage { reference, manifest } => self.pull_image(node()?, reference, *manifest),
             Action::InstallPackages { packages, from, .. } => self.install_packages(node()?, packages, from),
+            Action::UpdatePackages { versions, .. } => self.update_packages(node()?, versions),
+            Action::Reboot { .. } => self.reboot(node()?),
             Action::MakeVolume { disk, filesystem, uuid, before, group: None } => {
                 self.make_volume(node()?, disk, (*filesystem, uuid), before.as_ref())
             }

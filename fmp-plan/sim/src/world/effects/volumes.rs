@@ -112,18 +112,6 @@ impl World {
             | DiskContent::Others(_) => Ok(Applied::AlreadyDone),
         }
     }
-
-    /// Makes one change on a host, unless the current step is interrupted before this change.
-    pub(super) fn change_unless_interrupted(
-        &mut self,
-        node: &NodeName,
-        change: impl FnOnce(&mut Host),
-    ) -> Result<(), Failure> {
-        if self.begin_change() {
-            change(self.running(node)?);
-        }
-        Ok(())
-    }
 }
 
 /// Whether the volume was completed and its file system is still on a disk.

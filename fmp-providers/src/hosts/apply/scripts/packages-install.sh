@@ -1,5 +1,6 @@
-# Runs the package manager in a separate unit: `MANAGER FROM HOW FOLDER NAME…`. HOW is `begun` if a package is partly installed,
-# otherwise `new`. It asks no questions, keeps configuration files that a person has changed, and installs no recommended packages.
+# Runs the package manager in a separate unit: `MANAGER FROM HOW FOLDER NAME…`. A NAME with a version updates its package. HOW is
+# `begun` if a package is partly installed, otherwise `new`. It asks no questions, keeps configuration files that a person has changed,
+# and installs no recommended packages.
 # Exits with 75 if another program keeps the package manager locked.
 
 manager=$1

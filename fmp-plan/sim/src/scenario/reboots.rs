@@ -1,0 +1,56 @@
+//! Tests runs that update and reboot hosts: in a window, with a host that does not work afterwards, and on a route.
+
+use std::sync::Arc;
+
+use fmp_core::{
+    paths::unit::CONTAINERD,
+    spec::{Maintenance, Window},
+};
+
+use super::{
+    stories::{node, trace_text},
+    upgrades::{NODES, apply, count_in_trace, upgrade},
+};
+use crate::{Case, Simulation, run::RoundEnd};
+
+/// A cluster that goes from 1.29.15 to the version `to`, and all of whose hosts have a security update.
+fn with_updates(to: &'static str, change: impl FnOnce(&mut Maintenance)) -> Simulation {
+    let mut sim = upgrade("1.29.15", to);
+    let mut spec = sim.case.spec.clone();
+    (spec.maintenance.reboots, spec.maintenance.security_updates) = (true, true);
+    change(&mut spec.maintenance);
+    sim.want(Arc::new(Case::new(spec, sim.case.lock.clone()).unwrap()));
+    NODES.iter().for_each(|name| sim.world.publish_update(&node(name), "libc6", "2"));
+    sim
+}
+
+#[test]
+fn updates_add_no_drain_to_a_route() {
+    let mut sim = with_updates("1.33.13", |_| {});
+    assert_eq!(apply(&mut sim), RoundEnd::InSync, "{}", trace_text(&sim));
+    assert_eq!(sim.violations(), []);
+    assert_eq!(count_in_trace(&sim, "/drain is done"), 2 * NODES.len());
+    assert_eq!(count_in_trace(&sim, "/system/reboot is done"), NODES.len());
+}
+
+#[test]
+fn no_reboot_begins_after_the_window_has_closed_and_no_node_stays_cordoned() {
+    let mut sim = with_updates("1.29.15", |maintenance| maintenance.window = Window::parse("02:00-02:05 UTC"));
+    sim.world.pass_s(26 * 3600 - sim.world.now() % 86_400);
+    let RoundEnd::Blocked(waiting) = apply(&mut sim) else { panic!("{}", trace_text(&sim)) };
+    let rebooted = count_in_trace(&sim, "/system/reboot is done");
+    assert!((1..=3).contains(&rebooted), "{}", trace_text(&sim));
+    assert_eq!(waiting.len(), NODES.len() - rebooted);
+    assert_eq!(sim.world.standing(&sim.case.spec).away, 0);
+}
+
+#[test]
+fn no_host_follows_one_that_does_not_work_after_its_reboot() {
+    let mut sim = with_updates("1.29.15", |_| {});
+    // The first hosts work.
+    NODES[4..].iter().for_each(|name| sim.world.set_program_bad(&node(name), CONTAINERD, true));
+    for _ in 0..3 {
+        apply(&mut sim);
+        assert_eq!(sim.world.nodes_with_bad_programs().len(), 1, "{}", trace_text(&sim));
+    }
+}

@@ -1,0 +1,54 @@
+//! Puts updates and reboots into the order of a plan: last on their host, within the drain of their node, and one main at a time.
+
+use std::collections::BTreeMap;
+
+use fmp_core::{
+    NodeName,
+    paths::key,
+    resource::{CORDONED, Check, ResourceId},
+    spec::Role,
+};
+
+use super::draft::{Drafts, Slot};
+use crate::{action::Action, diff::Sides};
+
+/// Adds the order and the watch of each reboot.
+pub(super) fn connect(sides: Sides<'_>, drafts: &mut Drafts) {
+    let mut reboots: BTreeMap<NodeName, Slot> = BTreeMap::new();
+    let mut updates: BTreeMap<NodeName, Slot> = BTreeMap::new();
+    for (slot, step) in drafts.slots() {
+        match (&step.action, step.node()) {
+            (Action::Reboot { .. }, Some(node)) => _ = reboots.insert(node.clone(), slot),
+            (Action::UpdatePackages { .. }, Some(node)) => _ = updates.insert(node.clone(), slot),
+            _ => {}
+        }
+    }
+    let mut edges = Vec::new();
+    for (slot, step) in drafts.slots() {
+        let Some((node, reboot)) = step.node().and_then(|node| reboots.get_key_value(node)) else { continue };
+        let first = *updates.get(node).unwrap_or(reboot);
+        match step.action {
+            Action::UpdatePackages { .. } | Action::Reboot { .. } => {}
+            Action::UncordonNode { .. } => edges.push((slot, *reboot)),
+            Action::DrainNode { .. } => edges.push((first, slot)),
+            _ => edges.extend(step.subject.node().map(|_| (first, slot))),
+        }
+    }
+    // A main that an earlier run has cordoned comes first, since it may be shutting down already.
+    let mut mains: Vec<_> = reboots.iter().filter(|(node, _)| sides.spec.has_role(node.as_str(), Role::Main)).collect();
+    mains.sort_by_key(|(node, _)| !is_cordoned(sides, node));
+    edges.extend(mains.windows(2).map(|pair| (*pair[1].1, *pair[0].1)));
+    edges.into_iter().for_each(|(later, earlier)| drafts.order(later, earlier));
+    for (node, slot) in reboots {
+        let step = drafts.step_mut(slot);
+        let Action::Reboot { units } = &step.action else { continue };
+        let wanted = units.iter().filter_map(|unit| sides.desired.find(&ResourceId::node(&node, key::unit(unit))));
+        let units = wanted.filter_map(|unit| Some(sides.desired.resource(unit).unit()?.ready.clone())).collect();
+        step.watch = Some(Check::Booted { node, units });
+    }
+}
+
+fn is_cordoned(sides: Sides<'_>, node: &NodeName) -> bool {
+    let seen = sides.observed.api.known().and_then(|api| api.nodes.get(node.as_str()));
+    seen.is_some_and(|seen| seen.labels.contains_key(CORDONED))
+}

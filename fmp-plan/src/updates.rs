@@ -1,0 +1,76 @@
+//! Finds the hosts that wait for a reboot or for updates, whether or not `cluster.toml` lets plans do anything about it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fmp_core::{
+    NodeName,
+    graph::Desired,
+    observed::{Host, Observed, PackageSeen},
+    os::{self, Fit},
+    resource::{Package, PackageFile, PackageSource, Resource},
+    spec::{Packages, Spec},
+    updates::{Pending, compare_debian_versions},
+};
+
+use crate::{Action, Step, action::PackagesFrom};
+
+/// The name of a host's operating system in plans: `work-1/system`.
+pub(crate) const SYSTEM: &str = "system";
+
+/// Returns what each host waits for, and where its updates come from. If packages come from the bundle, the updates are those
+/// packages of `desired` that are newer than the installed ones.
+pub fn pending<'a>(
+    spec: &'a Spec,
+    desired: &Desired,
+    observed: &Observed,
+) -> BTreeMap<&'a NodeName, (Pending, PackagesFrom)> {
+    let mut packages: BTreeMap<Option<&NodeName>, Vec<&Package>> = BTreeMap::new();
+    for (_, id, resource) in desired.iter() {
+        if let Resource::Package(package) = resource {
+            packages.entry(id.scope.node()).or_default().push(package);
+        }
+    }
+    let of_node = |node: &'a NodeName| {
+        let host = observed.host(node)?;
+        let (mut pending, mut from) = (Pending::of(host), PackagesFrom::Repository);
+        if spec.packages == Packages::Bundle {
+            let files = newer_files(host, packages.get(&Some(node)).map_or(&[], Vec::as_slice));
+            let updates = files.iter().filter(|file| installed(host, file).is_some());
+            pending.updates = updates.map(|file| (file.package.clone(), file.version.clone())).collect();
+            (pending.unknown, from) = (None, PackagesFrom::Bundle(files));
+        }
+        (pending != Pending::default()).then_some((node, (pending, from)))
+    };
+    spec.nodes.keys().filter_map(of_node).collect()
+}
+
+/// The files of the bundle that update packages of `host`, with the dependencies that these may newly have.
+fn newer_files(host: &Host, wanted: &[&Package]) -> Vec<PackageFile> {
+    let Some((system, Fit::Same)) = os::of_host(&host.facts) else { return Vec::new() };
+    let is_newer = |file: &PackageFile| match installed(host, file) {
+        Some(PackageSeen::Installed(version)) => compare_debian_versions(&file.version, version).is_gt(),
+        Some(PackageSeen::Partly(_)) => true,
+        None => false,
+    };
+    let of_needs = wanted.iter().filter_map(|package| match &package.from {
+        PackageSource::Bundle(systems) => systems.get(&system.word),
+        PackageSource::Repository => None,
+    });
+    let files = of_needs.filter(|files| files.iter().any(is_newer)).flatten();
+    let files: BTreeSet<&PackageFile> =
+        files.filter(|file| is_newer(file) || installed(host, file).is_none()).collect();
+    files.into_iter().cloned().collect()
+}
+
+fn installed<'a>(host: &'a Host, file: &PackageFile) -> Option<&'a PackageSeen> {
+    host.packages.as_ref()?.there.known()?.get(&*file.package)
+}
+
+/// Whether a step may begin only while the maintenance window is open: an update, a reboot, or the cordon for them.
+pub fn needs_window(step: &Step) -> bool {
+    match step.action {
+        Action::UpdatePackages { .. } | Action::Reboot { .. } => true,
+        Action::CordonNode { .. } => step.id.as_str().split('/').nth(1) == Some(SYSTEM),
+        _ => false,
+    }
+}
