@@ -8,7 +8,7 @@ use fmp_core::{
     observed::{Host, Observed, PackageSeen},
     os::{self, Fit},
     resource::{Package, PackageFile, PackageSource, Resource},
-    spec::{Packages, Spec},
+    spec::{Packages, Role, Spec},
     updates::{Pending, compare_debian_versions},
 };
 
@@ -66,11 +66,10 @@ fn installed<'a>(host: &'a Host, file: &PackageFile) -> Option<&'a PackageSeen> 
     host.packages.as_ref()?.there.known()?.get(&*file.package)
 }
 
-/// Whether a step may begin only while the maintenance window is open: an update, a reboot, or the cordon for them.
-pub fn needs_window(step: &Step) -> bool {
-    match step.action {
-        Action::UpdatePackages { .. } | Action::Reboot { .. } => true,
-        Action::CordonNode { .. } => step.id.as_str().split('/').nth(1) == Some(SYSTEM),
-        _ => false,
-    }
+/// Whether a step may begin only while the maintenance window is open. That is the cordon of a node that reboots, so that a node
+/// which has begun is finished. A host without a Node has no cordon, so all its steps count.
+pub fn needs_window(spec: &Spec, step: &Step) -> bool {
+    let has_no_node = step.node().is_some_and(|node| spec.has_role(node.as_str(), Role::Images));
+    step.id.as_str().split('/').nth(1) == Some(SYSTEM)
+        && (has_no_node || matches!(step.action, Action::CordonNode { .. }))
 }

@@ -49,6 +49,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How many requests in succession must be answered at the first attempt before a client begins to count.
 const STEADY_REQUESTS: usize = 20;
 
+/// With this many senders, a client keeps its rate while single requests are slow.
+pub(crate) const STEADY_SENDERS: usize = 16;
+
 /// How many failed requests a check prints.
 const MOST_SHOWN: usize = 20;
 

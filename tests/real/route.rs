@@ -48,7 +48,7 @@ pub(crate) fn run(lab: &Lab) {
     clients::scale_to_two(lab);
     check_obstacles(lab, &file, oldest);
 
-    let clients = Clients::start(lab, &file, &all_nodes().collect::<Vec<_>>());
+    let clients = Clients::start_with_senders(lab, &file, &all_nodes().collect::<Vec<_>>(), clients::STEADY_SENDERS);
     let mut log = Log { began: Instant::now(), lines: Vec::new() };
     let ends: Vec<_> = [Some(KILLS[0]), Some(KILLS[1]), None].map(|kill| log.add_run(lab, &file, kill)).into();
     let failures = clients.end("route");

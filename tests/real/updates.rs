@@ -1,8 +1,10 @@
 //! Tests a plan that reboots all nodes while clients send requests. Two of the hosts get a security update first.
 
 use crate::{
-    clients,
+    clients::{self, Clients},
+    interrupted,
     lab::{Lab, all_nodes},
+    runner::say,
 };
 
 const UPDATED: [&str; 2] = ["main-2", "work-3"];
@@ -38,7 +40,11 @@ pub(crate) fn run(lab: &Lab) {
 
     let file = lab.write_variant("updates.toml", |text| format!("{text}\n[maintenance]\nsecurity-updates = true\n"));
     lab.fmp_for(&file, &["plan"]).exits(2).says(&["patched has an update to 2"]);
-    let (_, failures) = clients::apply(lab, &file, &all_nodes().collect::<Vec<_>>(), "reboot of all nodes");
+    let clients = Clients::start_with_senders(lab, &file, &all_nodes().collect::<Vec<_>>(), clients::STEADY_SENDERS);
+    let applied = interrupted::apply(lab, &file, 0);
+    let failures = clients.end("reboot of all nodes");
+    applied.exits(0).err.lines().last().into_iter().for_each(|line| say(&format!("  {line}")));
+    lab.is_in_sync_for(&file, &["plan"]);
     for node in all_nodes() {
         lab.sh(node, "test ! -e /run/before-the-reboot");
     }

@@ -99,7 +99,7 @@ declare_keys! {
             only_for: &[],
             example: "\"Sat,Sun 22:00-04:00 +03:00\"",
             change: Change::Free("it counts from the next plan on"),
-            about: "When an update or a reboot may begin: the days on which the window opens, such as `Mon-Fri` or none for all, two \
+            about: "When the drain for an update or a reboot may begin: the days on which the window opens, such as `Mon-Fri` or none for all, two \
                     times, and `UTC` or the offset from it. Other steps do not wait for the window.",
         },
     }

@@ -61,7 +61,8 @@ const PACKAGES: Table = Table {
         only_for: &[],
         example: "\"repository\"",
         change: Change::Free("packages that are installed stay"),
-        about: "Who installs missing packages. Installed ones are neither upgraded nor removed.",
+        about: "Who installs missing packages. Installed ones are never removed, and upgraded only with `security-updates` \
+                under `[maintenance]`.",
     }],
 };
 

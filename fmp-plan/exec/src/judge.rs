@@ -7,11 +7,8 @@ use std::collections::BTreeSet;
 
 use fmp_core::{
     observed::Observed,
-    resource::Capability,
-    role::paths::{
-        UPDATES,
-        unit::{ETCD, KUBELET},
-    },
+    resource::{CORDONED, Capability},
+    role::paths::unit::{ETCD, KUBELET},
     spec::{Role, Spec},
 };
 use fmp_plan::{
@@ -35,15 +32,17 @@ pub const fn gives_birth(step: &Step) -> bool {
 
 /// Returns the questions for the safety check: they ask for the state of the mains, of etcd and of the API.
 pub fn questions(all: &Questions, spec: &Spec) -> Questions {
-    let mut ask = ask::only(all, |node| spec.nodes.get(node).is_some_and(|node| node.role == Role::Main));
-    // The package manager may need seconds for this answer.
-    ask.hosts.values_mut().for_each(|host| _ = host.files.remove(UPDATES));
-    ask
+    ask::only(all, |node| spec.nodes.get(node).is_some_and(|node| node.role == Role::Main))
 }
 
-/// Returns the questions for the safety check of these steps.
+/// Returns the questions for the safety check of these steps. Most checks count only etcd's members, apiservers and Nodes, so they
+/// don't wait for files and objects.
 pub fn questions_for(all: &Questions, spec: &Spec, steps: &[&Step]) -> Questions {
-    if steps.iter().any(|step| gives_birth(step)) { questions_of_birth(all, spec) } else { questions(all, spec) }
+    if steps.iter().any(|step| gives_birth(step)) {
+        return questions_of_birth(all, spec);
+    }
+    let mains = spec.mains().map(|(main, _)| (main.clone(), HostQuestions { main: true, ..HostQuestions::default() }));
+    Questions { hosts: mains.collect(), ..Questions::default() }
 }
 
 /// Returns the questions for the safety check before a new etcd is started. Every host is asked, since any of them may show that
@@ -84,10 +83,8 @@ pub fn judge(spec: &Spec, observed: &Observed, step: &Step, in_flight: &[&Step])
             Err(until) => Judgement::Unsafe(until),
         };
     }
-    let window = spec.maintenance.window.as_ref().filter(|_| updates::needs_window(step));
-    if let Some(window) = window.filter(|window| !window.is_open(observed.now)) {
-        let what = format!("the maintenance window {window}");
-        return Judgement::Stale(Mismatch { what, expected: "open".to_owned(), found: "closed".to_owned() });
+    if let Some(refused) = closed_window(spec, observed, step, in_flight) {
+        return refused;
     }
     let steps = in_flight.iter().copied().chain([step]);
     let disrupts: BTreeSet<Capability> = steps.flat_map(|step| step.disrupts.iter().cloned()).collect();
@@ -95,4 +92,21 @@ pub fn judge(spec: &Spec, observed: &Observed, step: &Step, in_flight: &[&Step])
         Verdict::Safe(_) | Verdict::Consented { .. } => Judgement::Ready,
         Verdict::Unsafe(refusal) => Judgement::Unsafe(refusal.to_string()),
     }
+}
+
+/// Refuses a step that needs the maintenance window after this has closed. A stale step ends the plan, so the step first waits for
+/// the nodes that have begun.
+fn closed_window(spec: &Spec, observed: &Observed, step: &Step, in_flight: &[&Step]) -> Option<Judgement> {
+    let window = spec.maintenance.window.as_ref()?;
+    if window.is_open(observed.now) || !updates::needs_window(spec, step) {
+        return None;
+    }
+    let mut nodes = observed.api.known().into_iter().flat_map(|api| &api.nodes);
+    let is_other = |name: &str| step.node().is_none_or(|own| own.as_str() != name);
+    let what = format!("the maintenance window {window}");
+    Some(if !in_flight.is_empty() || nodes.any(|(name, seen)| is_other(name) && seen.labels.contains_key(CORDONED)) {
+        Judgement::Unsafe(format!("{what} opens"))
+    } else {
+        Judgement::Stale(Mismatch { what, expected: "open".to_owned(), found: "closed".to_owned() })
+    })
 }

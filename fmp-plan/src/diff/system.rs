@@ -127,9 +127,6 @@ fn work(
     let (mut links, mut why) = (Vec::new(), Vec::new());
     let mut facts =
         vec![FactKey::Host { node: node.clone() }, FactKey::File { node: node.clone(), path: UPDATES.into() }];
-    if let Some(unknown) = pending.unknown.as_ref().filter(|_| sides.spec.maintenance.security_updates) {
-        return Err(format!("{node} says which updates it has; `fmp plan --deep` asks again: {unknown}"));
-    }
     if sides.spec.maintenance.security_updates && !pending.updates.is_empty() {
         let (system, _) = os::of_host(&host.facts).ok_or_else(|| format!("{node} has a system that FMP knows"))?;
         why.extend(pending.updates.iter().map(|(package, version)| Reason::PackageUpdate {
@@ -145,7 +142,10 @@ fn work(
     }
     why.extend(pending.reboot.then_some(Reason::RebootRequired));
     if why.is_empty() {
-        return Ok(None);
+        let Some(unknown) = pending.unknown.as_ref().filter(|_| sides.spec.maintenance.security_updates) else {
+            return Ok(None);
+        };
+        return Err(format!("its package manager works there, and `fmp plan --deep` has asked it again: {unknown}"));
     }
     let has = |unit: &&str| sides.desired.find(&ResourceId::node(node, key::unit(unit))).is_some();
     links.push(("reboot", Action::Reboot { units: AWAITED_UNITS.into_iter().filter(has).map(Into::into).collect() }));

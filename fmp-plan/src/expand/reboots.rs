@@ -10,7 +10,7 @@ use fmp_core::{
 };
 
 use super::draft::{Drafts, Slot};
-use crate::{action::Action, diff::Sides};
+use crate::{StepId, action::Action, diff::Sides, updates::SYSTEM};
 
 /// Adds the order and the watch of each reboot.
 pub(super) fn connect(sides: Sides<'_>, drafts: &mut Drafts) {
@@ -23,12 +23,13 @@ pub(super) fn connect(sides: Sides<'_>, drafts: &mut Drafts) {
             _ => {}
         }
     }
-    let mut edges = Vec::new();
+    let (mut edges, mut cordons) = (Vec::new(), Vec::new());
     for (slot, step) in drafts.slots() {
         let Some((node, reboot)) = step.node().and_then(|node| reboots.get_key_value(node)) else { continue };
         let first = *updates.get(node).unwrap_or(reboot);
         match step.action {
             Action::UpdatePackages { .. } | Action::Reboot { .. } => {}
+            Action::CordonNode { .. } => cordons.push((slot, StepId::new(format!("{node}/{SYSTEM}/cordon")))),
             Action::UncordonNode { .. } => edges.push((slot, *reboot)),
             Action::DrainNode { .. } => edges.push((first, slot)),
             _ => edges.extend(step.subject.node().map(|_| (first, slot))),
@@ -38,6 +39,11 @@ pub(super) fn connect(sides: Sides<'_>, drafts: &mut Drafts) {
     let mut mains: Vec<_> = reboots.iter().filter(|(node, _)| sides.spec.has_role(node.as_str(), Role::Main)).collect();
     mains.sort_by_key(|(node, _)| !is_cordoned(sides, node));
     edges.extend(mains.windows(2).map(|pair| (*pair[1].1, *pair[0].1)));
+    // Evicted pods may have to pull their images.
+    let storages = reboots.iter().filter(|(node, _)| sides.spec.has_role(node.as_str(), Role::Images));
+    edges.extend(storages.flat_map(|(_, storage)| cordons.iter().map(|(cordon, _)| (*cordon, *storage))));
+    // The name shows that the cordon needs the maintenance window, also if it is that of an upgrade.
+    cordons.into_iter().for_each(|(slot, id)| drafts.step_mut(slot).id = id);
     edges.into_iter().for_each(|(later, earlier)| drafts.order(later, earlier));
     for (node, slot) in reboots {
         let step = drafts.step_mut(slot);

@@ -23,26 +23,41 @@ unknown() {
     printf 'unknown %s\n' "$(printf '%s\n' "$2" | tail -n 1)"
 }
 
+simulate_upgrade() { LC_ALL=C timeout 12 apt-get --simulate -o Debug::NoLocking=1 --with-new-pkgs "$@" upgrade 2>&1 </dev/null; }
+
 apt_updates() {
-    # An update that was interrupted has to be completed.
-    [ ! -f ./var/lib/fmp/updating ] ||
+    # An update that was interrupted has to be completed first. apt may refuse to work until then.
+    if [ -f ./var/lib/fmp/updating ]; then
         dpkg-query --show --showformat='${db:Status-Status} ${Package} ${Version}\n' |
-        awk '$1 !~ /^(installed|config-files|not-installed)$/ { print "update", $2, $3 }'
+            awk '$1 !~ /^(installed|config-files|not-installed)$/ { print "update", $2, $3; found = 1 } END { exit !found }' && return
+    fi
     suite=$(sed -n 's/^VERSION_CODENAME=//p' ./etc/os-release | tr -d '"')-security
     set -- ./var/lib/apt/lists/*_"$suite"_*Packages*
     [ -e "$1" ] || return 0
-    told=$(LC_ALL=C timeout 20 apt-get --simulate -o Debug::NoLocking=1 --target-release "$suite" --with-new-pkgs upgrade 2>&1 </dev/null) ||
-        { unknown $? "$told" && return; }
+    # Naming the suite finds its version even if another suite has a later one, but it overrides pins. So a package also has to be
+    # in a plain upgrade.
+    plain=$(simulate_upgrade) || { unknown $? "$plain" && return; }
+    case $plain in *'Inst '*) ;; *) return ;; esac
+    told=$(simulate_upgrade --target-release "$suite") || { unknown $? "$told" && return; }
     # An update is `Inst NAME [OLD] (NEW ORIGINS [ARCHITECTURE])`. A new dependency has no OLD.
-    printf '%s\n' "$told" | awk '$1 == "Inst" && $3 ~ /^\[/ && / \(.*-security[, ]/ { print "update", $2, substr($4, 2) }'
+    printf '%s\n' "$plain" == "$told" | awk '
+        $0 == "==" { part++ }
+        $1 != "Inst" || $3 !~ /^\[/ { next }
+        !part { allowed[$2] }
+        part && $2 in allowed && / \(.*-security[, ]/ { print "update", $2, substr($4, 2) }'
 }
 
 dnf_updates() {
     set -- ./var/cache/dnf/*/repodata/repomd.xml
     [ -e "$1" ] || return 0
-    told=$(LC_ALL=C timeout 15 dnf --quiet --cacheonly repoquery --upgrades --security --latest-limit=1 \
-        '--queryformat=update %{name} %{evr}' 2>&1 </dev/null) || { unknown $? "$told" && return; }
-    printf '%s\n' "$told" | sed -n '/^update /p'
+    told=$(LC_ALL=C timeout 15 dnf --quiet --cacheonly check-update --security 2>&1 </dev/null)
+    status=$?
+    case $status in 0 | 100) ;; *) unknown $status "$told" && return ;; esac
+    # An update is `NAME.ARCHITECTURE VERSION REPOSITORY`. Some versions break the line after a long name.
+    printf '%s\n' "$told" | awk '
+        /^Obsoleting/ { exit }
+        name { print "update", name, $1; name = "" }
+        /^[^ ]/ && sub(/\.(noarch|x86_64|i686)$/, "", $1) { if (NF > 1) print "update", $1, $2; else name = $1 }'
 }
 
 # is_list_current LIST: whether nothing has changed since the list was made. This starts no process.

@@ -55,8 +55,8 @@ impl Case {
     pub fn new(spec: Spec, lock: Arc<Lock>) -> Result<Self, LowerError> {
         let route = Route::new(&spec, &lock)?;
         let questions = ask::questions_on_route(&spec, &route)?;
-        let safety_questions = [judge::questions(&questions, &spec), judge::questions_of_birth(&questions, &spec)]
-            .map(safety_questions_of);
+        let safety_questions =
+            [judge::questions_for(&questions, &spec, &[]), without_files(judge::questions_of_birth(&questions, &spec))];
         let unread = Unread::default();
         Ok(Self { spec, route, lock, unread, questions, safety_questions, lowered: Mutex::default() })
     }
@@ -121,9 +121,8 @@ impl Case {
     }
 }
 
-/// Reduces questions to those that the safety rules need. These ask the mains about etcd, the API and two units, but not about
-/// files.
-fn safety_questions_of(mut ask: Questions) -> Questions {
+/// Reduces questions to those that the rules for a new etcd need: about etcd, the API and two units, but not about files.
+fn without_files(mut ask: Questions) -> Questions {
     for host in ask.hosts.values_mut() {
         let units = [ETCD.into(), KUBELET.into()].into();
         *host = HostQuestions { main: host.main, units, ..HostQuestions::default() };

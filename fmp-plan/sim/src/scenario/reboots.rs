@@ -8,7 +8,7 @@ use fmp_core::{
 };
 
 use super::{
-    stories::{node, trace_text},
+    stories::{node, plan, trace_text},
     upgrades::{NODES, apply, count_in_trace, upgrade},
 };
 use crate::{Case, Simulation, run::RoundEnd};
@@ -34,14 +34,21 @@ fn updates_add_no_drain_to_a_route() {
 }
 
 #[test]
-fn no_reboot_begins_after_the_window_has_closed_and_no_node_stays_cordoned() {
-    let mut sim = with_updates("1.29.15", |maintenance| maintenance.window = Window::parse("02:00-02:05 UTC"));
-    sim.world.pass_s(26 * 3600 - sim.world.now() % 86_400);
-    let RoundEnd::Blocked(waiting) = apply(&mut sim) else { panic!("{}", trace_text(&sim)) };
-    let rebooted = count_in_trace(&sim, "/system/reboot is done");
-    assert!((1..=3).contains(&rebooted), "{}", trace_text(&sim));
-    assert_eq!(waiting.len(), NODES.len() - rebooted);
-    assert_eq!(sim.world.standing(&sim.case.spec).away, 0);
+fn no_node_begins_after_the_window_has_closed_and_those_that_have_begun_are_finished() {
+    for (to, at_once) in [("1.29.15", 1), ("1.29.15", 3), ("1.30.14", 1)] {
+        let mut sim = with_updates(to, |maintenance| {
+            (maintenance.window, maintenance.max_unavailable) = (Window::parse("02:00-02:04 UTC"), Some(at_once));
+        });
+        sim.world.pass_s(26 * 3600 - sim.world.now() % 86_400);
+        // A plan that a person has confirmed is the only one of its run.
+        sim.carry_out(plan(&sim));
+        sim.run_out();
+        assert_eq!(sim.world.standing(&sim.case.spec).away, 0, "{}", trace_text(&sim));
+        let RoundEnd::Blocked(waiting) = apply(&mut sim) else { panic!("{}", trace_text(&sim)) };
+        let rebooted = count_in_trace(&sim, "/system/reboot is done");
+        assert!((1..NODES.len()).contains(&rebooted), "{}", trace_text(&sim));
+        assert_eq!(waiting.len(), NODES.len() - rebooted, "{waiting:?}");
+    }
 }
 
 #[test]

@@ -1,6 +1,6 @@
 # Runs the package manager in a separate unit: `MANAGER FROM HOW FOLDER NAME…`. A NAME with a version updates its package. HOW is
-# `begun` if a package is partly installed, otherwise `new`. It asks no questions, keeps configuration files that a person has changed,
-# and installs no recommended packages.
+# `begun` if a package is partly installed, `update` for updates by dnf, otherwise `new`. It asks no questions, keeps configuration
+# files that a person has changed, and installs no recommended packages.
 # Exits with 75 if another program keeps the package manager locked.
 
 manager=$1
@@ -87,6 +87,9 @@ case $manager-$from in
         fi
         ;;
     rpm-repository)
-        dnf --quiet --assumeyes --setopt=install_weak_deps=False install "$@" >"$log" 2>&1 </dev/null
+        # `install` would also take a package back to an earlier version.
+        verb=install
+        [ "$how" != update ] || verb=upgrade
+        dnf --quiet --assumeyes --setopt=install_weak_deps=False "$verb" "$@" >"$log" 2>&1 </dev/null
         ;;
 esac

@@ -14,7 +14,8 @@ while [ "$1" != -- ]; do
 done
 shift
 
-# is_outdated NAME VERSION: whether the package is installed, and not completely in this version or a later one.
+# is_outdated NAME VERSION: whether the package is installed, and not completely in this version or a later one. rpm can't
+# tell a later version, so that is left to dnf.
 is_outdated() {
     if [ "$manager" = rpm ]; then
         rpm --query --quiet "$1" && ! rpm --query --quiet "$1-$2"
@@ -43,6 +44,7 @@ find_outdated
 ! systemctl --quiet is-active "$command.service" || answer busy
 how=new
 [ ! -e ./var/lib/fmp/updating ] || how=begun
+[ "$manager" != rpm ] || how=update
 folder=./var/lib/fmp/.fmp-tmp-packages-$$
 sweep ./var/lib/fmp
 unlock
@@ -71,9 +73,10 @@ systemd-run --quiet --collect --wait --unit="$command" --property=RuntimeMaxSec=
 status=$?
 [ $status -ne 75 ] || answer held "$manager"
 find_outdated
-if [ -n "$outdated" ] || [ $status -ne 0 ]; then
-    # apt has just read the repository's lists, so the next plan has the versions that exist now.
-    ! gone=$(grep -m 1 '^E: Version .* was not found' "$folder/log") || stale "the repository" "${outdated# }" "${gone#E: }"
+if [ $status -ne 0 ] || { [ "$manager" = dpkg ] && [ -n "$outdated" ]; }; then
+    # The package manager has just read the repository's lists, so the next plan has the versions that exist now.
+    ! gone=$(grep -m 1 -E '^(E: Version .* was not found|Error: No packages marked for upgrade)' "$folder/log") ||
+        stale "the repository" "${outdated# }" "${gone#E: }"
     tail -n 20 "$folder/log" >&2
     exit 1
 fi

@@ -8,7 +8,7 @@ use fmp_exec::{Provider as _, Questions, provider::HostQuestions};
 use fmp_plan::action::PackagesFrom;
 
 use super::*;
-use crate::transport::Input;
+use crate::{hosts::testing::recorded_call, transport::Input};
 
 /// The script that adds `NAME VERSION` to the repository `SUITE`. The package's own script fails while the host has a file `cut`.
 const PUBLISH: &str = r#"set -e
@@ -116,6 +116,13 @@ async fn the_package_manager_is_asked_again_only_after_a_change() {
 }
 
 #[tokio::test]
+async fn a_pinned_package_has_no_update() {
+    let lab = lab().await;
+    lab.write_file("/etc/apt/preferences", "Package: safe\nPin: version 1\nPin-Priority: 900\n");
+    assert_eq!(pending(&lab).await, "false {}");
+}
+
+#[tokio::test]
 async fn an_interrupted_update_is_found_after_a_power_cut_and_completed() {
     let lab = lab().await;
     lab.write_file("/cut", "");
@@ -155,4 +162,16 @@ async fn dnf_causes_one_reboot_even_if_it_goes_on_asking() {
     assert_eq!(pending(&lab).await, "true {}");
     assert_eq!(lab.apply(Action::Reboot { units: Vec::new() }).await.unwrap(), Applied::Done);
     assert_eq!(pending(&lab).await, "false {}");
+}
+
+#[tokio::test]
+async fn the_updates_of_dnf_are_read_from_its_table() {
+    let lab = host_of_a_cluster();
+    lab.write_file("/var/lib/rpm/rpmdb.sqlite", "");
+    lab.write_file("/var/cache/dnf/baseos/repodata/repomd.xml", "");
+    let call = recorded_call("host/dnf", "--quiet --cacheonly check-update --security");
+    lab.write_file("/table", &call.out);
+    lab.add_program("dnf", &format!("cat \"$FMP_ROOT/table\"; exit {}", call.status));
+    let long = "a-package-whose-name-is-so-long-that-it-does-not-fit-into-the-first-column-of-the-table";
+    assert_eq!(pending(&lab).await, format!(r#"false {{"{long}": "2-1.el9", "epoch": "2:2-1.el9"}}"#));
 }
