@@ -1,6 +1,6 @@
 //! The authorities that simulated apiservers publish for extensions of the API. Apiservers never remove an authority.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::LazyLock};
 
 use fmp_core::{
     NodeName,
@@ -15,12 +15,24 @@ use super::{World, api::APISERVER, host::Host};
 /// The first authorities of the kinds that apiservers publish: those of clients and of other apiservers.
 const PUBLISHED: [Authority; 2] = [Authority::Cluster, Authority::FrontProxy];
 
+/// The paths of all authorities of these kinds. They are made once, since the world needs them after every change.
+static PUBLISHED_PATHS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
+    let all = PUBLISHED.into_iter().flat_map(|first| KeyNumber::all().map(move |number| first.with_number(number)));
+    all.map(|authority| authority.certificate().to_owned()).collect()
+});
+
 impl Host {
     /// The authorities that this host's apiserver publishes, if it answers.
     fn published_authorities(&self) -> BTreeSet<String> {
-        let all = PUBLISHED.into_iter().flat_map(|first| KeyNumber::all().map(move |number| first.with_number(number)));
-        let paths: Vec<String> = all.map(|authority| authority.certificate().to_owned()).collect();
-        let known: BTreeSet<String> = self.keys_of_authorities(paths.iter()).into_iter().collect();
+        let (Some(first), Some(last)) = (PUBLISHED_PATHS.first(), PUBLISHED_PATHS.last()) else {
+            return BTreeSet::new();
+        };
+        let paths = self
+            .files
+            .range::<String, _>(first..=last)
+            .map(|(path, _)| path)
+            .filter(|path| PUBLISHED_PATHS.contains(*path));
+        let known: BTreeSet<String> = self.keys_of_authorities(paths).into_iter().collect();
         self.trusted_by(APISERVER).unwrap_or_default().intersection(&known).cloned().collect()
     }
 }
