@@ -128,7 +128,7 @@ impl ManifestReader<'_> {
 enum FileKind {
     /// A manifest.
     Manifest,
-    /// A file that looks like a manifest, but has another extension: `front.YAML`.
+    /// A file that looks like a manifest, but has another extension: `front.YAML`, or `front.yaml.txt` from an editor on Windows.
     OtherExtension,
     /// A backup of a manifest: `front.yaml.bak`, `front.yaml~`.
     Backup,
@@ -148,7 +148,7 @@ impl FileKind {
         };
         match () {
             () if is_hidden(file) => Self::NotManifest,
-            () if has(|name, ending| name.ends_with(ending)) => Self::OtherExtension,
+            () if has(|name, ending| name.trim_end_matches(".txt").ends_with(ending)) => Self::OtherExtension,
             () if has(|name, ending| name.contains(ending)) => Self::Backup,
             () => Self::NotManifest,
         }
@@ -233,6 +233,12 @@ mod tests {
                 "{name}"
             );
         }
+    }
+
+    #[test]
+    fn a_manifest_that_was_saved_as_text_keeps_its_objects() {
+        let until = reason_to_keep_front("front.yml.txt", MANIFEST).unwrap();
+        assert!(until.contains("rename all/front.yml.txt to end with .yml,"), "{until}");
     }
 
     #[test]

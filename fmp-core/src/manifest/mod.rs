@@ -200,9 +200,13 @@ fn duplicate_object_fault(first: &LocatedObject<'_>, place: Range<usize>) -> Fau
     Fault::new(message, place, "again", &format!("the first one is in {} at line {line}: keep one", first.file.name))
 }
 
-/// The objects in a YAML document. A document of the kind `List` contains several objects.
+/// The objects in a YAML document. A document of the kind `List`, or of a kind such as `RoleList`, contains several objects.
 fn items(Document { tree, place }: Document) -> Vec<Document> {
-    let is_list = tree.get("kind").and_then(Tree::text) == Some("List");
+    let kind = tree.get("kind").and_then(Tree::text).unwrap_or_default();
+    // A custom kind may also end with `List`. Its objects have a name.
+    let is_typed_list =
+        kind.ends_with("List") && tree.get("items").is_some() && tree.at(["metadata", "name"]).is_none();
+    let is_list = kind == "List" || is_typed_list;
     match tree {
         Tree::Map(mut map) if is_list => match map.remove("items") {
             Some(Tree::List(items)) => items.into_iter().map(|tree| Document { tree, place: place.clone() }).collect(),
@@ -220,7 +224,15 @@ fn object(tree: &Tree, at: &Range<usize>) -> Result<Object, Fault> {
         text(keys).ok_or_else(missing)
     };
     let (version, kind) = (needed(&["apiVersion"])?, needed(&["kind"])?);
+    if version.starts_with("kustomize.config.k8s.io/") {
+        let help = "write the output of `kubectl kustomize` into a folder of its own, and name that folder";
+        return Err(fault(format!("a {kind} is input for kustomize, and no object of the API"), help));
+    }
     let name = needed(&["metadata", "name"])?;
+    if (version, kind) == ("v1", "Node") {
+        let help = "write its `labels` and `taints` into its table in cluster.toml";
+        return Err(fault(format!("Node {name} must not be in a manifest: FMP writes the Nodes itself"), help));
+    }
     let namespace = text(&["metadata", "namespace"]).unwrap_or("");
     if let Some((message, help)) = names::mistake(version, kind, name, namespace) {
         return Err(fault(message, &help));

@@ -29,6 +29,22 @@ fn documents_lists_and_json_are_read_in_order_of_keys() {
 }
 
 #[test]
+fn a_list_of_one_kind_is_read_like_any_list() {
+    let list =
+        "apiVersion: v1\nkind: NamespaceList\nitems:\n- {apiVersion: v1, kind: Namespace, metadata: {name: b}}\n";
+    assert_eq!(keys(list), ["Namespace//b"]);
+    let custom = "apiVersion: example.org/v1\nkind: AllowList\nmetadata: {name: a}\nitems: [x]\n";
+    assert_eq!(keys(custom), ["AllowList.example.org//a"]);
+}
+
+#[test]
+fn kustomizations_and_nodes_are_refused_as_what_they_are() {
+    let kustomization = "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources: [a.yaml]\n";
+    assert!(refusal(kustomization).0.contains("input for kustomize"));
+    assert!(refusal("apiVersion: v1\nkind: Node\nmetadata: {name: work-1}\n").0.contains("writes the Nodes itself"));
+}
+
+#[test]
 fn yaml_and_json_give_the_same_object() {
     let yaml =
         "kind: ConfigMap\napiVersion: v1\ndata:\n  b: '2'\n  a: |\n    x\nmetadata:\n  namespace: data\n  name: m\n";

@@ -113,9 +113,9 @@ impl Unread {
     }
 }
 
-/// The ending that a file needs so that FMP reads it, such as `yaml` for `front.YAML`.
+/// The ending that a file needs so that FMP reads it, such as `yaml` for `front.YAML` and `front.yaml.txt`.
 fn expected_extension(path: &str) -> String {
-    path.rsplit('.').next().unwrap_or(path).to_lowercase()
+    path.to_lowercase().rsplit('.').find(|ending| *ending != "txt").unwrap_or_default().to_owned()
 }
 
 /// The sentence that asks the user to restore or remove `files`. Each of these files may have contained any object.

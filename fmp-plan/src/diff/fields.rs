@@ -134,7 +134,7 @@ impl FieldComparer {
     fn compare_leaf(&mut self, path: &Path, wanted: Option<&Tree>, live: Option<&Tree>, owned: bool) {
         if let (Some(wanted), Some(there)) = (wanted, live)
             && wanted != there
-            && is_as_wanted(wanted, live)
+            && is_as_wanted(path, wanted, live)
         {
             self.found.respelled.push(path_text(path));
         }
@@ -142,7 +142,7 @@ impl FieldComparer {
             return;
         }
         let differs = match (wanted, live) {
-            (Some(wanted), live) => !is_as_wanted(wanted, live),
+            (Some(wanted), live) => !is_as_wanted(path, wanted, live),
             (None, live) => live.is_some(),
         };
         if differs {
@@ -187,17 +187,31 @@ fn is_fmp_mark(path: &Path, key: &str) -> bool {
     matches!(path, [metadata, _] if metadata == "metadata") && marks.contains(&key)
 }
 
+/// The keys below which all values are plain text, where `1.10` differs from `1.1`. Elsewhere a value may be a quantity, which the
+/// API or a controller may spell in another way.
+const KEYS_OF_TEXTS: [&str; 6] = ["annotations", "args", "command", "data", "env", "labels"];
+
+/// Fields that count as `true` if they are missing. The API keeps a `false` in them.
+const TRUE_IF_MISSING: [&str; 3] = ["allowPrivilegeEscalation", "automountServiceAccountToken", "hostUsers"];
+
 /// Returns whether a live value contains the wanted one. Additional keys come from the API or from other managers. A missing
 /// value equals an empty one.
-fn is_as_wanted(wanted: &Tree, live: Option<&Tree>) -> bool {
+fn is_as_wanted(path: &Path, wanted: &Tree, live: Option<&Tree>) -> bool {
+    let is_in = |keys: &[&str], key: &String| keys.contains(&key.as_str());
+    // The variables of a container can refer to its resources, with a quantity as divisor.
+    let is_plain_text =
+        path.iter().any(|key| is_in(&KEYS_OF_TEXTS, key)) && path.last().is_some_and(|key| key != "divisor");
     match (wanted, live) {
+        (Tree::Bool(false), None) => !path.last().is_some_and(|key| is_in(&TRUE_IF_MISSING, key)),
         (wanted, None) => wanted.is_void(),
         (Tree::Map(wanted), Some(Tree::Map(live))) => {
-            wanted.iter().all(|(key, value)| is_as_wanted(value, live.get(key)))
+            wanted.iter().all(|(key, value)| is_as_wanted(&child_path(path, key), value, live.get(key)))
         }
         (Tree::List(wanted), Some(Tree::List(live))) => {
-            wanted.len() == live.len() && wanted.iter().zip(live).all(|(wanted, live)| is_as_wanted(wanted, Some(live)))
+            let is_equal = |(wanted, live)| is_as_wanted(path, wanted, Some(live));
+            wanted.len() == live.len() && wanted.iter().zip(live).all(is_equal)
         }
+        (Tree::Text(_), Some(live @ Tree::Text(_))) if is_plain_text => wanted == live,
         (wanted, Some(live)) => wanted == live || quantity::same(wanted, live),
     }
 }
@@ -351,6 +365,19 @@ mod tests {
             format!("{at}[name=b].name is missing, wanted b"),
         ];
         assert_eq!(found, expected);
+    }
+
+    #[test]
+    fn only_quantities_are_equal_in_another_spelling() {
+        let object = |value: &str| format!(r#"{{"data":{{"a":"{value}"}},"requests":{{"cpu":"{value}"}}}}"#);
+        assert_eq!(lines(&object("1.10"), &object("1.1"), "{}", Applied::Other).len(), 1);
+    }
+
+    #[test]
+    fn a_removed_false_differs_where_the_default_is_true() {
+        let wanted = r#"{"spec":{"automountServiceAccountToken":false,"hostNetwork":false}}"#;
+        let found = lines(wanted, r#"{"spec":{}}"#, r#"{"f:metadata":{"f:labels":{}}}"#, Applied::Wanted);
+        assert_eq!(found, ["spec.automountServiceAccountToken is missing, wanted false"]);
     }
 
     #[test]
