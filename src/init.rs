@@ -56,12 +56,13 @@ pub fn init(files: &Files, environment: Environment, purpose: Purpose) -> Result
     let lock = fmp_bundle::lock::read(&files.lock_path()).ok().flatten();
     let text = text(environment, purpose, lock.as_ref().and_then(Lock::kubernetes));
     let path = &files.file;
-    let mut file = OpenOptions::new()
-        .write(true)
-        .create_new(true)
-        .open(path)
-        .into_diagnostic()
-        .wrap_err_with(|| format!("{} can't be written", path.display()))?;
+    let mut file = match OpenOptions::new().write(true).create_new(true).open(path) {
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => {
+            let help = "edit it, or name another file with `--file`";
+            return Err(miette::miette!(help = help, "{} exists already, and stays as it is", path.display()).into());
+        }
+        opened => opened.into_diagnostic().wrap_err_with(|| format!("{} can't be written", path.display()))?,
+    };
     // Editors look for this comment in the first lines.
     write!(file, "#:schema ./{SCHEMA_NAME}\n{text}").into_diagnostic()?;
     Ok(write_schema(&path.with_file_name(SCHEMA_NAME))?)

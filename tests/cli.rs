@@ -6,6 +6,8 @@
 mod applied;
 #[path = "cli/backup.rs"]
 mod backup;
+#[path = "cli/first_lines.rs"]
+mod first_lines;
 mod support;
 #[path = "cli/versions.rs"]
 mod versions;
@@ -483,7 +485,7 @@ fn a_plan_for_a_pull_request_begins_with_a_summary_and_folds_its_steps() {
     assert_eq!(code(&plan), 2, "{text}");
     let (summary, details) = text.split_once("<details>").unwrap();
     for line in
-        ["### Plan: 1 changes, 2 steps, 0 waiting", "restarts\n  kube-apiserver.service on main-2\n", "in total\n"]
+        ["### Plan: 1 change, 2 steps, 0 waiting", "restarts\n  kube-apiserver.service on main-2\n", "in total\n"]
     {
         assert!(summary.contains(line), "{text}");
     }

@@ -180,7 +180,16 @@ impl AppliedFile {
             let at = earlier.iter().position(has_value)?;
             Some(Return { difference, until: self.history[at].time.clone() })
         };
-        differences(Some(last), Some(present)).into_iter().filter(Difference::is_lasting).filter_map(find).collect()
+        // The table of a node that retires moves from `nodes` to `retired`.
+        let is_retirement = |difference: &Difference| match &difference.key[..] {
+            [table, node] => table == "nodes" && present.at(["retired", node.as_str()]).is_some(),
+            _ => false,
+        };
+        let differences = differences(Some(last), Some(present)).into_iter();
+        differences
+            .filter(|difference| difference.is_lasting() && !is_retirement(difference))
+            .filter_map(find)
+            .collect()
     }
 
     /// The values of the file applied last, followed by those of earlier files as far as they are known. Entry `n` of the history
@@ -303,6 +312,13 @@ mod tests {
         assert_eq!(returns(&record, "[network]\nmtu = 1400\n"), [found("network.mtu", "1"), found("proxy", "2")]);
         assert_eq!(returns(&record, "[network]\nmtu = 9000\n[proxy]\n"), []);
         assert_eq!(returns(&record, "[proxy]\n[network]\n# the same\nmtu = 1450\n"), []);
+    }
+
+    #[test]
+    fn a_node_that_retires_brings_no_earlier_value_back() {
+        let record = applied(&["[nodes.a]\n", "[nodes.a]\n[nodes.b]\n"]);
+        assert_eq!(returns(&record, "[nodes.a]\n[retired.b]\n"), []);
+        assert_eq!(returns(&record, "[nodes.a]\n"), [found("nodes.b", "1")]);
     }
 
     #[test]

@@ -6,7 +6,7 @@ use fmp::{
     Cluster, Connections,
     apply::{ApplyError, Approval, Event, Options, Prepared, Refusal, RoundResult, RunEnd, RunNews},
 };
-use fmp_core::Finding;
+use fmp_core::{Finding, observed::Fact};
 use fmp_exec::{Outcome, outcome::WhyNot};
 use fmp_plan::{
     Plan, Standing,
@@ -71,6 +71,7 @@ fn print_for_people(args: &ApplyArgs, text: &str) {
 /// Carries out the plan and shows the progress. If a person has confirmed the plan, no other plan is carried out.
 async fn carry_out(cluster: &Cluster, prepared: Prepared<'_>, args: &ApplyArgs) -> miette::Result<Exit> {
     let connections = cluster.connections()?;
+    let is_new = prepared.observed().api == Fact::Absent;
     let (mut show, mut files) = (None, Some(Files::new(&connections.hosts, prepared.plan())));
     let mut options = Options::new(|event| print_event(event, connections, args, (&mut show, &mut files)));
     options.approval = if args.yes { Approval::EveryPlan } else { Approval::FirstPlan };
@@ -90,6 +91,9 @@ async fn carry_out(cluster: &Cluster, prepared: Prepared<'_>, args: &ApplyArgs) 
     };
     let exit = print_result(&report, args);
     print_unused_consents(cluster, &report.plan);
+    if is_new && exit == Exit::Success {
+        output::print_note("`fmp status` shows the new cluster, and `fmp kubeconfig` gives kubectl access");
+    }
     Ok(exit)
 }
 
@@ -119,9 +123,8 @@ fn ask_for_confirmation(plan: &Plan, context: impl FnOnce() -> TextContext) -> m
             "this plan needs a confirmation, and standard input is not a terminal"
         ));
     }
-    // After a pager the end of the plan may not be on the screen any more.
-    let counts = if std::io::stdout().is_terminal() { render::counts(plan) + "\n" } else { String::new() };
-    read_confirmation(&format!("{counts}Carry out this plan?"))
+    // The beginning of the plan may not be on the screen any more.
+    read_confirmation(&format!("\n{}Carry out this plan?", render::decision(plan)))
 }
 
 /// Asks a question that only the word `yes` confirms.

@@ -76,6 +76,8 @@ pub(crate) enum Command {
     Bundle(BundleCommand),
     /// Print a script that completes commands in your shell: `fmp completion bash`
     Completion(CompletionArgs),
+    /// Print the version of FMP
+    Version,
     /// Write the manual pages into a folder, for packages
     #[command(hide = true)]
     Man(ManArgs),
@@ -153,6 +155,9 @@ pub(crate) struct PlanArgs {
     /// Compare the plan with the text in this file, in the format of the text. Exit code: 0 equal, 2 different
     #[arg(long, value_name = "PATH")]
     pub(crate) check: Option<PathBuf>,
+    /// Exit with 0 instead of 2 if there are steps, as in `fmp plan --exit-zero --out p.json && fmp apply p.json`
+    #[arg(long, conflicts_with = "check")]
+    pub(crate) exit_zero: bool,
     /// Compute the digests of large files again instead of using those that the hosts have stored
     #[arg(long)]
     pub(crate) deep: bool,
@@ -203,6 +208,9 @@ pub(crate) struct StatusArgs {
     /// Print the state as JSON
     #[arg(long)]
     pub(crate) json: bool,
+    /// Keep running, and print the state again whenever it changes. With --json: one object per line
+    #[arg(short, long)]
+    pub(crate) watch: bool,
 }
 
 /// `fmp history`.

@@ -46,7 +46,7 @@ pub(crate) async fn run(cli: Cli) -> miette::Result<Exit> {
             output::print_json(&cluster()?.observe(question_set(args.deep)).await?)?;
             Ok(Exit::Success)
         }
-        Command::Status(args) => status::run(&machines()?, &args).await,
+        Command::Status(args) => status::run(machines, &args).await,
         Command::History(args) => history::run(&machines()?, &args).await,
         Command::Graph => graph::run(&cluster()?),
         Command::Kubeconfig(args) => access::kubeconfig(&cluster()?, &args).await,
@@ -68,6 +68,7 @@ pub(crate) async fn run(cli: Cli) -> miette::Result<Exit> {
         Command::Restore(args) => until_stopped(Box::pin(restore::run(&cluster()?, &args))).await,
         Command::Fault(args) => fault::run(&cluster()?, &args).await,
         Command::Completion(args) => Ok(shell::completion(&args)),
+        Command::Version => Ok(shell::version()),
         Command::Man(args) => shell::man(&args),
         Command::Bundle(command) => bundle::run(&files, command),
     }

@@ -11,7 +11,7 @@ use fmp_core::{
     spec::{Environment, SettingsVersion, Spec},
 };
 use fmp_plan::{
-    Plan,
+    Plan, Standing,
     plan::FORMATS,
     render::{self, TextContext},
 };
@@ -65,7 +65,7 @@ pub(crate) async fn run(cluster: &Cluster, args: &PlanArgs) -> miette::Result<Ex
             return Ok(Exit::Blocked);
         }
     }
-    Ok(plan.standing().into())
+    Ok(if args.exit_zero && plan.standing() == Standing::Steps { Exit::Success } else { plan.standing().into() })
 }
 
 /// Notes what `fmp check` finds about the whole cluster, such as volumes that nothing creates. The plan itself succeeds without it, and

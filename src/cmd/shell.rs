@@ -1,4 +1,4 @@
-//! `fmp completion` and `fmp man`: completion scripts and manual pages.
+//! `fmp completion`, `fmp man` and `fmp version`: what the program says about itself.
 
 use clap::CommandFactory as _;
 use miette::IntoDiagnostic as _;
@@ -21,4 +21,10 @@ pub(crate) fn completion(args: &CompletionArgs) -> Exit {
 pub(crate) fn man(args: &ManArgs) -> miette::Result<Exit> {
     clap_mangen::generate_to(Cli::command(), &args.folder).into_diagnostic()?;
     Ok(Exit::Success)
+}
+
+/// `fmp version`.
+pub(crate) fn version() -> Exit {
+    output::print(&Cli::command().render_version());
+    Exit::Success
 }

@@ -15,6 +15,7 @@ use fmp_core::{
 use fmp_exec::run::earlier::still_running;
 use serde::Serialize;
 
+pub use self::text::{Line, Weight};
 use crate::{Cluster, Result, observe::QuestionSet};
 
 /// Observes a cluster and returns its status.

@@ -52,6 +52,7 @@ pub(super) const SLEEPS: &[Exception] = &[
     exception(LOCAL_MOUNTS, "sleep", "the kernel does not report that a mount is unused; with a time limit"),
     exception(REAL_MACHINES, "sleep", "a machine that reboots is asked again; bounded"),
     exception(REAL_LAB, "sleep", "what comes by itself is looked at again; bounded"),
+    exception("src/cmd/status.rs", "sleep", "hosts don't report changes, so `--watch` asks them again"),
     exception("src/apply/drive.rs", "sleep", "the cluster is observed again until the API answers; with a time limit"),
     exception("fmp-core/src/role/data/host.sh", "sleep", "a network that comes late tells a shell nothing; bounded"),
     exception(FENCE, "sleep", "commands of other runs don't report their end; with a time limit"),

@@ -211,8 +211,7 @@ impl NodesOfRole {
 
     fn even_count_problem(&self) -> Problem {
         let count = self.places.len();
-        let losses = (count - 1) / 2;
-        let message = format!("{count} main nodes survive the loss of {losses}, and so would {}", count - 1);
+        let message = format!("a cluster with {count} main nodes is no safer than one with {}", count - 1);
         let help = "add one, or remove one that is not in the cluster yet: etcd needs more than half of its members";
         Problem::new(Code::EvenMains, message, self.last_place(), "makes the number even").help(help)
     }

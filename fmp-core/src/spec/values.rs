@@ -298,17 +298,22 @@ pub(super) fn jump_hosts(value: &Value<'_>) -> Read<String> {
     if hosts.split(',').all(is_host) { Ok(hosts) } else { Err(bad()) }
 }
 
-/// Reads a host key as `known_hosts` contains it: its type, a space, and base64.
+/// Reads a host key, and returns its type, a space, and its base64.
 pub(super) fn host_key(value: &Value<'_>) -> Read<String> {
-    let key = text(value)?;
-    let base64 = |c: u8| c.is_ascii_alphanumeric() || b"+/=".contains(&c);
-    let good = key.split_once(' ').is_some_and(|(kind, body)| {
-        (kind.starts_with("ssh-") || kind.starts_with("ecdsa-sha2-")) && !body.is_empty() && body.bytes().all(base64)
-    });
-    let help = "write type and key as `ssh-keyscan HOST` prints them, after you have compared them on the host: \
-                `ssh-ed25519 AAAA…`";
+    let help = "write one line of `ssh-keyscan HOST`, after you have compared it on the host: `ssh-ed25519 AAAA…`";
     let bad = || Problem::new(Code::BadText, "this is not a host key", value.span(), "not type and key").help(help);
-    if good { Ok(key) } else { Err(bad()) }
+    host_key_in(&text(value)?).ok_or_else(bad)
+}
+
+/// Finds the key in a line of `ssh-keyscan`, which begins with the host, or of a `.pub` file, which ends with a comment.
+fn host_key_in(line: &str) -> Option<String> {
+    let is_base64 = |word: &str| word.bytes().all(|c| c.is_ascii_alphanumeric() || b"+/=".contains(&c));
+    let is_key =
+        |pair: &&[&str]| (pair[0].starts_with("ssh-") || pair[0].starts_with("ecdsa-sha2-")) && is_base64(pair[1]);
+    let words: Vec<&str> = line.split_whitespace().collect();
+    // A line of `known_hosts` that begins with `@` revokes a key or names an authority.
+    let is_plain_line = line.trim().lines().count() == 1 && !words[0].starts_with(['@', '#']);
+    words.windows(2).take(2).find(is_key).filter(|_| is_plain_line).map(|pair| pair.join(" "))
 }
 
 /// The directory in which udev keeps stable names for disks.
@@ -434,4 +439,22 @@ fn ipv6(value: &Value<'_>) -> Problem {
 /// ([RFC 1123](https://kubernetes.io/docs/concepts/overview/working-with-objects/names/#dns-subdomain-names)).
 pub(super) fn is_domain(name: &str) -> bool {
     name.len() <= 253 && name.split('.').all(|label| label.parse::<NodeName>().is_ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_host_key_is_found_in_lines_of_ssh_keyscan_and_of_pub_files() {
+        let key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAA";
+        for line in
+            [key.to_owned(), format!("192.0.2.1 {key}"), format!("ssh-gate {key}"), format!("{key} root@main-1\n")]
+        {
+            assert_eq!(host_key_in(&line).as_deref(), Some(key), "{line}");
+        }
+        for line in [String::new(), "ssh-ed25519".to_owned(), format!("@revoked {key}"), format!("{key}\n{key}")] {
+            assert_eq!(host_key_in(&line), None, "{line}");
+        }
+    }
 }

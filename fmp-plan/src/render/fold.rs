@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fmp_core::NodeName;
 
 /// How many nodes must have an equal item before it is shown once for all of them. With fewer, each node shows its own.
-const MIN_NODES_TO_COMBINE: usize = 3;
+pub(super) const MIN_NODES_TO_COMBINE: usize = 3;
 
 /// The placeholder for a node's name in lines that are compared.
 pub(super) const NODE_PLACEHOLDER: &str = "<node>";
@@ -14,7 +14,7 @@ pub(super) const NODE_PLACEHOLDER: &str = "<node>";
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Group {
     pub(super) nodes: Vec<NodeName>,
-    items: Vec<Vec<String>>,
+    pub(super) items: Vec<Vec<String>>,
 }
 
 /// Combines items that at least three nodes have in common. All other items stay with their node. The groups are ordered by
@@ -44,9 +44,10 @@ pub(super) fn node_groups(told: &BTreeMap<NodeName, Vec<Vec<String>>>) -> Vec<Gr
 }
 
 impl Group {
-    /// The heading of the group: `work-1`, or `4 nodes alike: work-1 work-2 work-3 work-4`.
+    /// The heading of the group: `work-1`, `4 nodes alike: work-1 work-2 work-3 work-4`, or `cluster` if it has no nodes.
     pub(super) fn heading(&self) -> String {
         match self.nodes.as_slice() {
+            [] => "cluster".to_owned(),
             [only] => only.to_string(),
             nodes => {
                 let names: Vec<_> = nodes.iter().map(NodeName::as_str).collect();

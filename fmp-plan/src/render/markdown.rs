@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 use super::{
     line::write_line,
     summary::{self, TextContext},
-    text::{counts, step_groups},
+    text::{plain_counts, step_groups},
     words::Words,
 };
 use crate::{Plan, plan::FORMATS};
@@ -16,7 +16,7 @@ use crate::{Plan, plan::FORMATS};
 /// Returns the whole plan as Markdown, in the words of the newest format.
 pub fn markdown(plan: &Plan, context: &TextContext) -> String {
     let mut out = String::new();
-    _ = writeln!(out, "### Plan: {}", counts(plan));
+    _ = writeln!(out, "### Plan: {}", plain_counts(plan));
     let mut facts = String::new();
     write_line(&mut facts, 0, format_args!("cluster {}", plan.cluster));
     summary::write(&mut facts, plan, context);

@@ -6,9 +6,11 @@
 mod dot;
 mod fold;
 mod format1;
+mod headline;
 mod line;
 mod markdown;
 mod order;
+mod stages;
 mod step;
 mod summary;
 mod text;
@@ -17,6 +19,7 @@ mod words;
 mod written;
 
 pub use dot::dot;
+pub use headline::decision;
 pub use markdown::markdown;
 pub use step::step;
 pub use summary::{TextContext, Times, without_context};

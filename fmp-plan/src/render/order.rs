@@ -7,7 +7,8 @@ use crate::{Plan, Step, StepId, action::Action};
 /// The order of a plan's steps. Steps are numbered by their position in the plan, so that each id is looked up only once.
 pub(super) struct Order<'a> {
     plan: &'a Plan,
-    after: Vec<Vec<usize>>,
+    /// The direct predecessors of each step.
+    pub(super) after: Vec<Vec<usize>>,
     /// For each step, how the last call of [`Order::mark_indirect_predecessors`] reached it. Between two searches every entry
     /// is [`Reached::Not`].
     reached: Vec<Reached>,

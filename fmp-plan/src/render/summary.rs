@@ -1,18 +1,18 @@
-//! The beginning of a plan's text in format 2: what the plan deletes and restarts, which users are affected, and how long it
-//! takes.
+//! The beginning of a plan's text in format 2: what happens, which users are affected, how long it takes, and what the plan deletes
+//! and restarts.
 
 use std::collections::BTreeSet;
 
 use fmp_core::{NodeName, resource::Capability};
 
-use super::line::write_line;
+use super::{
+    headline,
+    line::{listed_nodes, write_line},
+};
 use crate::{
     Action, Plan, Step,
     action::{Evict, UnitBefore},
 };
-
-/// How many nodes a line of the summary names. With more nodes it only has their number.
-const MAX_NAMED_NODES: usize = 8;
 
 /// The headings of the sections that do not come from the plan. [`without_context`] removes these sections.
 const TIMES: &str = "how long, as a simulation estimates it";
@@ -46,17 +46,17 @@ pub(super) fn write(out: &mut String, plan: &Plan, context: &TextContext) {
             lines.iter().for_each(|line| write_line(out, 1, format_args!("{line}")));
         }
     };
-    section("deletes", deleted_things(plan));
+    section("what happens", headline::happenings(plan));
     let restarted = restarted_units(plan);
-    let restarts = !restarted.is_empty();
-    section("restarts", restarted);
     let mut affected = affected_users(plan);
-    if affected.is_empty() && restarts {
+    if affected.is_empty() && !restarted.is_empty() {
         affected.push("nobody: pods keep running, and the API answers".to_owned());
     }
     section("who notices", affected);
-    section("consents used", plan.consents.iter().cloned().collect());
     section(TIMES, context.times.iter().flat_map(time_lines).collect());
+    section("deletes", deleted_things(plan));
+    section("consents used", plan.consents.iter().cloned().collect());
+    section("restarts", restarted);
     section(UNUSED_CONSENTS, context.unused_consents.iter().cloned().collect());
 }
 
@@ -92,13 +92,6 @@ impl<'a> Affected<'a> {
         };
         self.0.into_iter().map(line).collect()
     }
-}
-
-fn listed_nodes(nodes: &BTreeSet<&NodeName>) -> String {
-    if nodes.len() > MAX_NAMED_NODES {
-        return format!("{} nodes", nodes.len());
-    }
-    nodes.iter().map(|node| node.as_str()).collect::<Vec<_>>().join(" ")
 }
 
 /// Lists the things that the plan deletes and that users may still need.
@@ -158,20 +151,17 @@ fn restarted_units(plan: &Plan) -> Vec<String> {
 fn affected_users(plan: &Plan) -> Vec<String> {
     let mut affected = Affected::default();
     for step in &plan.steps {
-        if let Action::DrainNode { node, .. } = &step.action {
-            affected.add("pods", Some(node), ": they are evicted, and their controllers start them on other nodes");
-        }
         for capability in &step.disrupts {
             let Capability::Apiserver(node) = capability else { continue };
             let is_only_one = plan.consents.contains(&format!("outage {node}"));
-            let meaning = if is_only_one { ": no API until it is back" } else { ": they connect to another main" };
+            let meaning = if is_only_one { ": no API until it is back" } else { ": they reconnect" };
             affected.add("clients of the apiserver", Some(node), meaning);
         }
         if takes_shared_address(step) {
             affected.add("clients of a shared address", step.node(), ": their connections may break once");
         }
     }
-    affected.lines()
+    headline::evictions(plan).into_iter().chain(affected.lines()).collect()
 }
 
 /// Whether the step interrupts the unit that holds addresses which several nodes share.
@@ -225,14 +215,15 @@ mod tests {
         lab.outdate("main-2", "kube-apiserver.service");
         check(
             &lab.plan(),
-            "restarts\n  kube-apiserver.service on main-2\nwho notices\n  clients of the apiserver on main-2: they connect to \
-             another main\n",
+            "what happens\n  kube-apiserver.service restarts on main-2\nwho notices\n  clients of the apiserver on main-2: they \
+             reconnect\nrestarts\n  kube-apiserver.service on main-2\n",
         );
         let mut lab = Lab::settled(3, 2);
         ["work-1", "work-2"].iter().for_each(|node| lab.outdate(node, "kubelet.service"));
         check(
             &lab.plan(),
-            "restarts\n  kubelet.service on work-1 work-2\nwho notices\n  nobody: pods keep running, and the API answers\n",
+            "what happens\n  kubelet.service restarts on work-1 and work-2\nwho notices\n  nobody: pods keep running, and the API \
+             answers\nrestarts\n  kubelet.service on work-1 and work-2\n",
         );
     }
 
@@ -242,21 +233,21 @@ mod tests {
         lab.outdate("main-1", "kube-apiserver.service");
         check(
             &lab.plan(),
-            "restarts\n  kube-apiserver.service on main-1\nwho notices\n  clients of the apiserver on main-1: no API until it \
-             is back\nconsents used\n  outage main-1\n",
+            "what happens\n  kube-apiserver.service restarts on main-1\nwho notices\n  clients of the apiserver on main-1: no \
+             API until it is back\nconsents used\n  outage main-1\nrestarts\n  kube-apiserver.service on main-1\n",
         );
     }
 
     #[test]
-    fn deleted_things_and_evicted_pods_come_first() {
+    fn evicted_pods_and_deleted_things_are_listed() {
         let mut lab = Lab::settled(3, 4);
         ["work-2", "work-3"].iter().for_each(|name| lab.retire(name));
         lab.agree("evict work-3");
         check(
             &lab.plan(),
-            "deletes\n  node work-2\n  node work-3\n  pods on work-3 that no controller creates again, and their data in \
-             emptyDir volumes\nwho notices\n  pods on work-2 work-3: they are evicted, and their controllers start them on other \
-             nodes\nconsents used\n  evict work-3\n",
+            "what happens\n  work-2 and work-3 leave the cluster\nwho notices\n  pods on work-2 and work-3 are evicted, one node at a \
+             time\ndeletes\n  node work-2\n  node work-3\n  pods on work-3 that no controller creates again, and their data in \
+             emptyDir volumes\nconsents used\n  evict work-3\n",
         );
         assert_eq!(object_name("Deployment/shop/front"), "Deployment front in namespace shop");
         assert_eq!(object_name("ClusterRole//reader"), "ClusterRole reader");
@@ -267,7 +258,7 @@ mod tests {
     fn many_nodes_are_counted() {
         let names: Vec<NodeName> = (1..=9).map(|number| node(&format!("work-{number}"))).collect();
         assert_eq!(listed_nodes(&names.iter().collect()), "9 nodes");
-        assert_eq!(listed_nodes(&names[..2].iter().collect()), "work-1 work-2");
+        assert_eq!(listed_nodes(&names[..2].iter().collect()), "work-1 and work-2");
     }
 
     #[test]

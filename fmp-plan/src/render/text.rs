@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 use fmp_core::{NodeName, manifest::is_workload};
 
 use super::{
-    fold::{self, NODE_PLACEHOLDER},
-    line::write_line,
+    fold::{self, Group, NODE_PLACEHOLDER},
+    line::{counted, write_line},
     order::Order,
+    stages::{self, Listed},
     summary::TextContext,
     words::{self, Words},
 };
@@ -37,7 +38,15 @@ pub fn text_with(plan: &Plan, context: &TextContext) -> String {
 }
 
 fn whole_text(plan: &Plan, words: &Words, context: &TextContext) -> String {
-    text_without_counts(plan, words, context) + &counts(plan) + "\n"
+    let last_line = if words.format == FORMAT { counts(plan) } else { plain_counts(plan) };
+    text_without_counts(plan, words, context) + &last_line + "\n"
+}
+
+/// Like [`counts`], with `1 step` where format 1 says `1 steps`.
+pub(super) fn plain_counts(plan: &Plan) -> String {
+    let (changes, steps) = (plan.changes.len(), plan.steps.len());
+    let reworded = format!("{}, {},", counted(changes, "change"), counted(steps, "step"));
+    counts(plan).replacen(&format!("{changes} changes, {steps} steps,"), &reworded, 1)
 }
 
 /// Returns the last line of a plan's text: the numbers of changes, steps and waiting changes, and of deleted workloads.
@@ -111,35 +120,33 @@ fn write_steps(out: &mut String, plan: &Plan, words: &Words) {
 }
 
 /// Returns the heading and the lines of each group of steps. A group is one node, several nodes with equal steps, or the cluster.
-/// If the text lists steps in running order, groups are sorted by their first step.
 pub(super) fn step_groups(plan: &Plan, words: &Words) -> Vec<(String, Vec<String>)> {
     let mut changes = Changes::new(plan);
-    let mut cluster = Vec::new();
-    let mut cluster_begins = None;
-    let mut nodes: BTreeMap<NodeName, Vec<Vec<String>>> = BTreeMap::new();
-    let mut begins: BTreeMap<NodeName, usize> = BTreeMap::new();
     let mut order = Order::new(plan);
     let sequence = if words.in_order { order.sequence() } else { (0..plan.steps.len()).collect() };
-    for (place, at) in sequence.into_iter().enumerate() {
+    let listed = |at: usize| {
         let step = &plan.steps[at];
-        let lines = step_lines((plan, words), step, &changes.take(&step.id), order.named_predecessors(at));
-        if let Some(node) = node_of_step(step.id.as_str()) {
-            begins.entry(node.clone()).or_insert(place);
-            let lines = lines.iter().map(|text| with_node_placeholder(text, &node)).collect();
-            nodes.entry(node).or_default().push(lines);
-        } else {
-            cluster_begins.get_or_insert(place);
-            cluster.extend(lines);
+        let mut lines = step_lines((plan, words), step, &changes.take(&step.id), order.named_predecessors(at));
+        let node = node_of_step(step.id.as_str());
+        if let Some(node) = &node {
+            lines = lines.iter().map(|text| with_node_placeholder(text, node)).collect();
         }
+        Listed { at, node, lines }
+    };
+    let steps: Vec<Listed> = sequence.into_iter().map(listed).collect();
+    let groups = if words.in_order { stages::groups(&steps, &order.after) } else { groups_by_name(steps) };
+    groups.iter().map(|group| (group.heading(), group.lines().collect())).collect()
+}
+
+/// The groups of format 1: first the cluster, then the nodes by their names.
+fn groups_by_name(steps: Vec<Listed>) -> Vec<Group> {
+    let mut cluster = Vec::new();
+    let mut nodes: BTreeMap<NodeName, Vec<Vec<String>>> = BTreeMap::new();
+    for Listed { node, lines, .. } in steps {
+        node.map_or(&mut cluster, |node| nodes.entry(node).or_default()).push(lines);
     }
-    let cluster = cluster_begins.map(|place| (place, "cluster".to_owned(), cluster));
-    let of_nodes = fold::node_groups(&nodes).into_iter();
-    let of_nodes = of_nodes.map(|group| (begins[&group.nodes[0]], group.heading(), group.lines().collect()));
-    let mut groups: Vec<(usize, String, Vec<String>)> = cluster.into_iter().chain(of_nodes).collect();
-    if words.in_order {
-        groups.sort_by_key(|(place, ..)| *place);
-    }
-    groups.into_iter().map(|(_, heading, lines)| (heading, lines)).collect()
+    let cluster = (!cluster.is_empty()).then(|| Group { nodes: Vec::new(), items: cluster });
+    cluster.into_iter().chain(fold::node_groups(&nodes)).collect()
 }
 
 /// The changes of a plan, by the id of the step that makes them.
@@ -290,20 +297,15 @@ fn counts_without_deletions(plan: &Plan) -> String {
 }
 
 /// Returns the number of workloads and namespaces that the plan deletes, if any.
-fn deletion_counts(plan: &Plan) -> Option<String> {
+pub(super) fn deletion_counts(plan: &Plan) -> Option<String> {
     let kinds = plan.steps.iter().filter_map(|step| match &step.action {
         Action::DeleteObject { key, .. } => key.split('/').next(),
         _ => None,
     });
     let (spaces, others): (Vec<&str>, Vec<&str>) = kinds.partition(|kind| *kind == "Namespace");
     let workloads = others.into_iter().filter(|kind| is_workload(kind)).count();
-    let counted = |number: usize, what: &str| match number {
-        0 => None,
-        1 => Some(format!("1 {what}")),
-        _ => Some(format!("{number} {what}s")),
-    };
-    let counts: Vec<String> =
-        [counted(workloads, "workload"), counted(spaces.len(), "namespace")].into_iter().flatten().collect();
+    let counts = [(workloads, "workload"), (spaces.len(), "namespace")].into_iter().filter(|(number, _)| *number > 0);
+    let counts: Vec<String> = counts.map(|(number, noun)| counted(number, noun)).collect();
     (!counts.is_empty()).then(|| counts.join(" and "))
 }
 

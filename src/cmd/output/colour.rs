@@ -1,16 +1,35 @@
-//! Colours the text of a plan for a terminal.
+//! Colours plans and the status for a terminal.
 
 use std::fmt::Write as _;
 
 use anstream::{AutoStream, ColorChoice};
 use clap::builder::styling::{AnsiColor, Style};
+use fmp::status::{Line, Weight};
 
-/// Colours the text of a plan if standard output shows colours. `NO_COLOR` switches them off.
+/// Whether standard output shows colours. `NO_COLOR` switches them off.
+fn has_colours() -> bool {
+    AutoStream::choice(&std::io::stdout()) != ColorChoice::Never
+}
+
+/// Colours the text of a plan if standard output shows colours.
 pub(crate) fn plan(text: &str) -> String {
-    match AutoStream::choice(&std::io::stdout()) {
-        ColorChoice::Never => text.to_owned(),
-        ColorChoice::Auto | ColorChoice::AlwaysAnsi | ColorChoice::Always => coloured_plan(text),
+    if has_colours() { coloured_plan(text) } else { text.to_owned() }
+}
+
+/// Joins the lines of a status, and colours the verdict, problems and notices if standard output shows colours.
+pub(crate) fn status(lines: &[Line]) -> String {
+    let (mut out, has_colours) = (String::new(), has_colours());
+    for (number, Line { weight, text, .. }) in lines.iter().enumerate() {
+        let colour = match weight {
+            Weight::Problem => Some(AnsiColor::Red),
+            Weight::Notice => Some(AnsiColor::Yellow),
+            _ => (number == 0).then_some(AnsiColor::Green),
+        };
+        let style = if number == 0 { Style::new().bold() } else { Style::new() }.fg_color(colour.map(Into::into));
+        let style = if has_colours { style } else { Style::new() };
+        _ = writeln!(out, "{style}{text}{style:#}");
     }
+    out
 }
 
 fn coloured_plan(text: &str) -> String {

@@ -21,15 +21,17 @@ static OUTPUT_WAS_LOST: AtomicBool = AtomicBool::new(false);
 
 /// Prints to standard output. A closed pipe, as after `fmp plan | head`, is not an error.
 pub(crate) fn print(text: &str) {
+    try_print(text);
+}
+
+/// Like [`print()`], and returns whether the text was written.
+pub(crate) fn try_print(text: &str) -> bool {
     let mut out = std::io::stdout().lock();
-    match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
-        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
-            if !OUTPUT_WAS_LOST.swap(true, Ordering::Relaxed) {
-                print_note(&format!("the output is incomplete, since it could not be written: {error}"));
-            }
-        }
-        Ok(()) | Err(_) => {}
+    let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) else { return true };
+    if error.kind() != io::ErrorKind::BrokenPipe && !OUTPUT_WAS_LOST.swap(true, Ordering::Relaxed) {
+        print_note(&format!("the output is incomplete, since it could not be written: {error}"));
     }
+    false
 }
 
 /// Prints a value as indented JSON.

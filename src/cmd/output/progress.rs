@@ -100,7 +100,7 @@ fn progress_line(news: &News) -> Option<String> {
 fn summary_line(counts: [(usize, &str); 6], millis: u64) -> String {
     let counts = counts.iter().filter(|(count, _)| *count > 0).map(|(count, end)| format!("{count} {end}"));
     let counts: Vec<String> = counts.collect();
-    format!("steps after {:.1} s: {}", seconds(millis), counts.join(", "))
+    format!("the steps took {:.1} s: {}", seconds(millis), counts.join(", "))
 }
 
 #[expect(clippy::cast_precision_loss, reason = "tenths of a second are shown")]
