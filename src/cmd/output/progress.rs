@@ -23,14 +23,10 @@ pub(crate) enum ProgressDisplay {
 pub(crate) struct Bars {
     all: MultiProgress,
     total: ProgressBar,
-    nodes: Mutex<BTreeMap<String, NodeLine>>,
-}
-
-/// The steps that one node carries out now.
-#[derive(Debug)]
-struct NodeLine {
-    bar: ProgressBar,
-    steps: Vec<String>,
+    /// The lines below the bar, as one message.
+    lines: ProgressBar,
+    /// The steps that each node carries out now.
+    busy: Mutex<BTreeMap<String, Vec<String>>>,
 }
 
 impl ProgressDisplay {
@@ -120,7 +116,11 @@ impl Bars {
             total.set_style(style.progress_chars("=> ").with_key("files", write));
         }
         total.enable_steady_tick(Duration::from_millis(200));
-        Self { all, total, nodes: Mutex::default() }
+        let lines = all.add(ProgressBar::new_spinner());
+        if let Ok(style) = ProgressStyle::with_template("{msg}") {
+            lines.set_style(style);
+        }
+        Self { all, total, lines, busy: Mutex::default() }
     }
 
     fn show_progress(&self, news: &News) {
@@ -151,34 +151,53 @@ impl Bars {
     }
 
     fn add_step(&self, step: &str) {
-        let (node, own) = step.split_once('/').unwrap_or((step, ""));
-        let Ok(mut nodes) = self.nodes.lock() else { return };
-        let line = nodes.entry(node.to_owned()).or_insert_with(|| NodeLine::new(&self.all, node));
-        line.steps.push(own.to_owned());
-        line.update();
+        self.change_steps(step, |steps, own| steps.push(own.to_owned()));
     }
 
     fn remove_step(&self, step: &str) {
+        self.change_steps(step, |steps, own| steps.retain(|under_way| under_way != own));
+    }
+
+    /// Changes the list of steps of the node to which `step` belongs. `change` also gets the step's name without the node.
+    fn change_steps(&self, step: &str, change: impl FnOnce(&mut Vec<String>, &str)) {
         let (node, own) = step.split_once('/').unwrap_or((step, ""));
-        let Ok(mut nodes) = self.nodes.lock() else { return };
-        if let Some(line) = nodes.get_mut(node) {
-            line.steps.retain(|under_way| under_way != own);
-            line.update();
-        }
+        let Ok(mut busy) = self.busy.lock() else { return };
+        change(busy.entry(node.to_owned()).or_default(), own);
+        busy.retain(|_, steps| !steps.is_empty());
+        let size = terminal_size::terminal_size_of(std::io::stderr());
+        let (columns, rows) = size.map_or((80, 24), |(columns, rows)| (columns.0.into(), rows.0.into()));
+        self.lines.set_message(lines_of_nodes(&busy, columns, rows).join("\n"));
     }
 }
 
-impl NodeLine {
-    fn new(all: &MultiProgress, node: &str) -> Self {
-        let bar = all.add(ProgressBar::new_spinner());
-        if let Ok(style) = ProgressStyle::with_template("  {prefix} {wide_msg}") {
-            bar.set_style(style);
-        }
-        bar.set_prefix(node.to_owned());
-        Self { bar, steps: Vec::new() }
-    }
+/// A line for each busy node, as far as the terminal has room. Whatever is left out is counted.
+fn lines_of_nodes(busy: &BTreeMap<String, Vec<String>>, columns: usize, rows: usize) -> Vec<String> {
+    // The bar may need two rows. One more is for the number of hidden nodes, and one for the cursor.
+    let room = rows.saturating_sub(4);
+    let line = |(node, steps): (&String, &Vec<String>)| {
+        let with = |shown: usize| match steps.len() - shown {
+            0 => format!("  {node} {}", steps.join(", ")),
+            more => format!("  {node} {} and {more} more", steps[..shown].join(", ")),
+        };
+        let line = (1..=steps.len()).rev().map(with).find(|line| line.len() < columns).unwrap_or_else(|| with(1));
+        if line.len() < columns { line } else { line.chars().take(columns.saturating_sub(2)).chain(['…']).collect() }
+    };
+    let hidden = (busy.len() > room).then(|| format!("  and {} more nodes", busy.len() - room));
+    busy.iter().take(room).map(line).chain(hidden).collect()
+}
 
-    fn update(&self) {
-        self.bar.set_message(self.steps.join(", "));
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_and_steps_that_do_not_fit_are_counted() {
+        let steps = ["artifact/containerd", "artifact/kubelet", "files"].map(str::to_owned);
+        let busy = (10..70).map(|number| (format!("work-{number}"), steps.to_vec())).collect();
+        let lines = lines_of_nodes(&busy, 50, 24);
+        assert_eq!((lines.len(), lines[0].as_str()), (21, "  work-10 artifact/containerd and 2 more"));
+        assert_eq!(lines[20], "  and 40 more nodes");
+        assert_eq!(lines_of_nodes(&busy, 200, 70)[59], "  work-69 artifact/containerd, artifact/kubelet, files");
+        assert_eq!(lines_of_nodes(&busy, 20, 24)[0], "  work-10 artifact…");
     }
 }
