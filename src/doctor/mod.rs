@@ -7,7 +7,10 @@ mod outdated;
 use std::fmt;
 
 pub use archive::SupportArchive;
-use fmp_core::{Severity, observed::Observation};
+use fmp_core::{
+    Severity,
+    observed::{Fact, Observation},
+};
 pub use fmp_plan::doctor::{Fix, Kind, Problem};
 use fmp_plan::{Plan, StepId, doctor::diagnose_in_detail};
 
@@ -51,7 +54,12 @@ impl Diagnosis {
 impl fmt::Display for Diagnosis {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.problems.is_empty() {
-            return writeln!(f, "no problems found");
+            let is_new = self.observed.etcd == Fact::Absent && self.observed.api == Fact::Absent;
+            return f.write_str(if is_new {
+                "the cluster is not installed yet; `fmp check` examines its hosts\n"
+            } else {
+                "no problems found\n"
+            });
         }
         for Problem { subject, kind, severity, what, evidence, cause, fix } in &self.problems {
             let word = match severity {
@@ -73,6 +81,9 @@ pub(crate) fn text_of_fix(fix: &Fix) -> String {
             let more = steps.len().saturating_sub(MAX_NAMED_STEPS);
             let more = if more == 0 { String::new() } else { format!(" and {more} more") };
             format!("`fmp apply` fixes it: {}{more}", named.join(", "))
+        }
+        Fix::Waits(until) if until.ends_with("it is switched off") => {
+            "the host is off; switch it on, then run `fmp apply`".to_owned()
         }
         Fix::Waits(until) => format!("`fmp apply` fixes it as soon as {until}"),
         Fix::Hand(what) => what.clone(),

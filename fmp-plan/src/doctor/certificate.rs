@@ -1,5 +1,7 @@
 //! Finds certificates that are not valid yet, have expired, or expire soon.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use fmp_core::{
     NodeName, Severity,
     observed::{Certificate, Host},
@@ -9,7 +11,7 @@ use fmp_core::{
     spec::{Role, SettingsVersion},
 };
 
-use super::{Cluster, Kind, Problem};
+use super::{Cluster, Fix, Kind, Problem, lines_of_first_items};
 use crate::{Step, action::Action, diff::DAY_S};
 
 /// A certificate with fewer days left is reported. Plans renew it from then on.
@@ -36,7 +38,46 @@ pub(super) fn problems(cluster: &Cluster<'_>, name: &NodeName) -> Vec<Problem> {
         }
         Some(problem)
     };
-    known.filter_map(problem).collect()
+    merged(known.filter_map(problem))
+}
+
+/// Makes one problem of all certificates of a node that have the same one.
+fn merged(problems: impl Iterator<Item = Problem>) -> Vec<Problem> {
+    let mut groups: BTreeMap<_, Vec<Problem>> = BTreeMap::new();
+    for problem in problems {
+        let state = problem.what.split_once(' ').map(|(_, state)| state.to_owned()).unwrap_or_default();
+        let other_fix = match &problem.fix {
+            Fix::Apply(_) => None,
+            Fix::Waits(words) | Fix::Hand(words) => Some(words.clone()),
+        };
+        groups.entry((state, problem.severity, problem.cause.clone(), other_fix)).or_default().push(problem);
+    }
+    let merge = |((state, ..), group): ((String, _, _, _), Vec<Problem>)| {
+        let mut all = group.first()?.clone();
+        if group.len() > 1 {
+            all.what = format!("each of {} certificates {state}", group.len());
+            let line =
+                |one: &Problem| format!("{}: {}", one.what.split(' ').next().unwrap_or_default(), one.evidence[0]);
+            all.evidence.splice(..1, lines_of_first_items(&group, line));
+            if let Fix::Apply(steps) = &mut all.fix {
+                let of_others =
+                    group.iter().filter_map(|one| if let Fix::Apply(steps) = &one.fix { Some(steps) } else { None });
+                *steps = of_others.flatten().cloned().collect::<BTreeSet<_>>().into_iter().collect();
+            }
+        }
+        Some(all)
+    };
+    groups.into_iter().filter_map(merge).collect()
+}
+
+/// Whether the clock of a main is so wrong that the main refuses valid certificates.
+pub(super) fn is_refused_by_a_clock(cluster: &Cluster<'_>) -> bool {
+    let now = cluster.observed.now;
+    cluster.spec.mains().filter_map(|(name, _)| cluster.observed.host(name)).any(|host| {
+        let mut valid =
+            host.certificates.values().filter_map(|seen| seen.known()).map(|seen| seen.not_before..seen.not_after);
+        valid.any(|valid| valid.contains(&now) && !valid.contains(&(now + host.facts.clock_offset_ms / 1000)))
+    })
 }
 
 /// Whether `step` renews a certificate on a main that has expired. etcd's members and the apiservers refuse each other with

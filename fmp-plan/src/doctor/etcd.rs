@@ -70,10 +70,13 @@ fn silent_etcd_problem(cluster: &Cluster<'_>, why: &str) -> Problem {
     }
     let all = cluster.spec.mains().count();
     let renews = |step: &Step| certificate::renews_expired_of_main(cluster, step);
+    let has_wrong_clocks = 2 * down < all && certificate::is_refused_by_a_clock(cluster);
     let cause = if cluster.plan.steps.iter().any(renews) {
         "certificates on mains have expired, so the members refuse each other".to_owned()
     } else if 2 * down >= all {
         format!("{down} of {all} mains run no etcd member, so the others have no quorum")
+    } else if has_wrong_clocks {
+        "the clocks of mains are so wrong that the members refuse each other's certificates".to_owned()
     } else {
         "the members do not reach each other, or are electing a leader just now".to_owned()
     };
@@ -84,7 +87,10 @@ fn silent_etcd_problem(cluster: &Cluster<'_>, why: &str) -> Problem {
             || renews(step)
     };
     let waits = |what: &str| what.ends_with("/etcd-member") || what.ends_with("/unit/etcd.service");
-    let by_hand = || "repair the mains whose member does not run; if their data is lost, restore a backup".to_owned();
+    let by_hand = || {
+        let repair = "repair the mains whose member does not run; if their data is lost, restore a backup";
+        if has_wrong_clocks { "set the clocks of the mains" } else { repair }.to_owned()
+    };
     let until = match safety::outlook(cluster.spec, cluster.observed) {
         Outlook::Lost(until) => Some(until),
         Outlook::Open | Outlook::Agreed { .. } => safety::mains_to_bring_back(cluster.spec, cluster.observed),

@@ -2,6 +2,7 @@
 
 use fmp_core::{
     Finding, NodeName, Severity,
+    check::CLUSTER,
     observed::{Fact, Host},
     role::paths::unit::{ENTRANCE, REGISTRY},
     spec::{Role, Spec},
@@ -99,6 +100,14 @@ fn is_wanted(spec: &Spec, name: &NodeName, unit: &str) -> bool {
         (REGISTRY, role) => role == Some(Role::Images),
         _ => true,
     }
+}
+
+/// Reports clocks that are wrong on all hosts together.
+pub(super) fn common_clock_problem(cluster: &Cluster<'_>) -> Option<Problem> {
+    let finding = cluster.findings.iter().find(|finding| finding.subject == CLUSTER && finding.check == "clock")?;
+    let problem =
+        Problem::of_finding(finding, Kind::Clock, "this computer's clock is wrong, or the time server of all hosts");
+    Some(Problem { fix: Fix::Hand("set the clocks that are wrong".to_owned()), ..problem })
 }
 
 /// Turns a finding of the profile's checks into a problem, if a host may stop meeting that requirement while the

@@ -222,6 +222,7 @@ fn find_problems(spec: &Spec, observed: &Observed, details: &Details, plan: &Pla
     let cluster = Cluster { spec, observed, details, plan, findings: check::all(spec, observed) };
     let mut problems = etcd::problems(&cluster);
     problems.extend(node::api_problems(&cluster));
+    problems.extend(host::common_clock_problem(&cluster));
     problems.extend(entrance::problems(&cluster));
     problems.extend(pods::problems(&cluster));
     problems.extend(images::problems(&cluster));

@@ -4,10 +4,10 @@ use fmp_core::{
     NodeName, Severity, check,
     observed::{Fact, NodeSeen},
     paths::unit::{APISERVER, BALANCER, CONTAINERD, FLANNELD, HOST, KUBELET},
-    resource::CORDONED,
+    resource::{CORDONED, EMPTYING},
 };
 
-use super::{Cluster, Fix, Kind, Problem, certificate, leases, starts, versions};
+use super::{Cluster, Fix, Kind, Problem, budgets, certificate, leases, starts, versions};
 use crate::{Step, action::Action, safety};
 
 /// Units without which a node is not Ready. Each unit comes before the units that need it.
@@ -149,6 +149,16 @@ fn cordon_problem(cluster: &Cluster<'_>, name: &NodeName, seen: &NodeSeen) -> Op
     let uncordons =
         |step: &Step| matches!(step.action, Action::UncordonNode { .. }) && step.node() == Some(name) && by_fmp;
     let waits = |what: &str| by_fmp && what.starts_with(&format!("{name}/node-object"));
+    let drains = |step: &Step| matches!(step.action, Action::DrainNode { .. }) && step.node() == Some(name);
+    let budgets = budgets::problems(cluster).into_iter().flat_map(|problem| problem.evidence).collect::<Vec<_>>();
+    let is_emptying = seen.labels.get(CORDONED).is_some_and(|state| state == EMPTYING);
+    let fix = if is_emptying && !budgets.is_empty() && cluster.plan.steps.iter().any(drains) {
+        Fix::Hand(format!("`fmp apply` goes on with its drain, which these budgets may stop: {}", budgets.join("; ")))
+    } else {
+        cluster.fix(uncordons, waits, || {
+            format!("run `fmp kubectl -- uncordon {name}` when the work on this node is finished")
+        })
+    };
     Some(Problem {
         subject: name.to_string(),
         kind: Kind::Cordoned,
@@ -164,9 +174,7 @@ fn cordon_problem(cluster: &Cluster<'_>, name: &NodeName, seen: &NodeSeen) -> Op
         } else {
             "it was cordoned by hand".to_owned()
         },
-        fix: cluster.fix(uncordons, waits, || {
-            format!("run `fmp kubectl -- uncordon {name}` when the work on this node is finished")
-        }),
+        fix,
     })
 }
 
