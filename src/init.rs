@@ -79,8 +79,17 @@ fn text(environment: Environment, purpose: Purpose, locked: Option<KubeVersion>)
     if purpose == Purpose::Platform {
         with_version(locked.filter(|locked| locked.minor <= FOR_PLATFORM.minor).unwrap_or(FOR_PLATFORM))
     } else {
-        with_version(locked.unwrap_or(KubeVersion::NEWEST)).replace("\"fmp-23.12\"", "\"general\"")
+        with_examples_as_comments(
+            &with_version(locked.unwrap_or(KubeVersion::NEWEST)).replace("\"fmp-23.12\"", "\"general\""),
+        )
     }
+}
+
+/// Turns the optional tables at the end of a file into comments. Their values would be wrong for every real machine.
+fn with_examples_as_comments(text: &str) -> String {
+    let (needed, examples) = text.split_at(text.find("[nodes.work-4.ssh]").unwrap_or(text.len()));
+    let comment = |line: &str| if line.is_empty() { "\n".to_owned() } else { format!("# {line}\n") };
+    needed.to_owned() + &examples.lines().map(comment).collect::<String>()
 }
 
 /// Writes the schema. Replaces the schema of another version, and no other file.

@@ -140,7 +140,13 @@ pub(super) fn choice(
     if let Some(purpose) = later(&written) {
         return Err(reserved(&written, purpose, value.span()));
     }
-    let label = suggest::label(closest(&written, known()));
+    // Other installers have other names for the roles.
+    let meant = match written.as_str() {
+        "master" | "control-plane" | "controlplane" | "controller" => "main",
+        "node" | "worker" => "work",
+        other => other,
+    };
+    let label = suggest::label(closest(meant, known()));
     let problem = Problem::new(Code::BadChoice, format!("unknown word `{written}`"), value.span(), &label);
     Err(problem.help(format!("write one of: {}", known().collect::<Vec<_>>().join(", "))))
 }

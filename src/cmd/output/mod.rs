@@ -60,5 +60,7 @@ pub(crate) fn print_note(text: &str) {
 
 /// Prints an error with its causes and its help.
 pub(crate) fn print_error(report: &miette::Report) {
-    _ = writeln!(std::io::stderr().lock(), "{report:?}");
+    // miette puts a line with only this word above each problem of a list.
+    let text = format!("{report:?}").replace("\nError: \n", "\n");
+    _ = writeln!(std::io::stderr().lock(), "{text}");
 }
