@@ -14,11 +14,11 @@ use fmp_core::{
     upgrade::Route,
 };
 use fmp_exec::{
-    Context, Judgement, Provider, Questions,
+    Applied, Context, Judgement, Provider, Questions,
     journal::{self, Header},
     judge,
     lease::client::LeaseClient,
-    run::{Run, RunCommand, RunEnd, RunEvent, earlier},
+    run::{Run, RunCommand, RunEnd, RunEvent, earlier, uncordons_after_failed_drains},
 };
 use fmp_plan::{
     Plan, Standing, Step, codec,
@@ -226,7 +226,15 @@ impl<'a, 'o> Driver<'a, 'o> {
             events(&Event::Hop(hop));
         }
         let mut sink = |progress: &fmp_exec::Progress| events(&Event::Progress(progress));
-        let report = driver::run(plan, self.providers, cx, &self.target, options, &mut sink).await;
+        let report = driver::run(plan, self.providers, cx.clone(), &self.target, options, &mut sink).await;
+        if let (Ok(report), Some(lease)) = (&report, &self.lease) {
+            for step in uncordons_after_failed_drains(self.target.spec, plan, &report.outcome) {
+                let has_worked = uncordon(self.providers, lease, &cx, &step).await.is_some();
+                let result =
+                    if has_worked { "done, because the drain has failed" } else { "failed: the node stays cordoned" };
+                self.options.cluster.inspect(|cluster| cluster.note(&format!("{} {result}", step.id)));
+            }
+        }
         self.run.on(match self.last.insert(report) {
             Ok(report) => RunEvent::CarriedOut { outcome: &report.outcome, lease_lost: report.lease_lost.as_ref() },
             Err(_) => RunEvent::Rejected,
@@ -264,6 +272,12 @@ impl<'a, 'o> Driver<'a, 'o> {
             (_, None, _) => unreachable!("a run that is over has planned"),
         }
     }
+}
+
+/// Carries out a step that uncordons a node, if the lease still allows it.
+async fn uncordon(providers: &[Arc<dyn Provider>], lease: &Lease, cx: &Context, step: &Step) -> Option<Applied> {
+    let cx = Context { epoch: lease.epoch_for(step.node()?).await.ok()?, ..cx.clone() };
+    providers.iter().find(|provider| provider.claims(&step.subject))?.apply(&cx, step).await.ok()
 }
 
 /// Refuses new hosts that can't reach each other or don't run FMP's programs. A plan that is blocked or empty changes no host, so

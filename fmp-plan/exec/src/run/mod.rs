@@ -9,6 +9,7 @@
 pub mod earlier;
 #[cfg(test)]
 mod tests;
+mod undrained;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -24,6 +25,7 @@ use fmp_core::{
 };
 use fmp_plan::{Action, Plan, Standing, Step, step::Subject};
 
+pub use self::undrained::uncordons_after_failed_drains;
 use crate::{
     Outcome,
     lease::{LeaseRecord, Refused, client::LeaseClient},
