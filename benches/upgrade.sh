@@ -22,6 +22,8 @@ measure() {
     sed 's/^settings = .*/settings = 2/; s/^kubernetes = .*/kubernetes = "1.28.15"/' fixtures/local-7/cluster.toml >"$file"
     printf '%b' "${3-}" >>"$file"
     "$2" --file "$file" --lock "$folder/old.lock" apply --yes >"$folder/$1-installation.log" 2>&1
+    # No upgrade begins while the budget of CoreDNS lacks a pod.
+    "$this" --file "$file" --lock "$folder/old.lock" kubectl -- -n kube-system rollout status deployment/coredns --timeout=120s >/dev/null
     sed --in-place 's/1\.28\.15/1.29.15/' "$file"
     began=$SECONDS
     "$2" --file "$file" --lock "$new_lock" apply --yes >"$folder/$1.log" 2>&1
