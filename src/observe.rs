@@ -1,16 +1,17 @@
 //! The questions that providers are asked about a cluster, and the observation that results.
 
-use std::net::SocketAddrV4;
+use std::{net::SocketAddrV4, sync::Arc};
 
 use fmp_core::{
     bundle::Lock,
     check,
+    observed::{Fact, Observation},
     role::{self, paths},
     spec::{Dns, Role, SettingsVersion, Spec},
     upgrade::Route,
 };
 use fmp_exec::{
-    ExtraQuestions, Questions, ask,
+    ExtraQuestions, Provider, Questions, ask,
     provider::{BackupQuestion, HealthQuestion, NameQuestion},
 };
 pub use fmp_providers::driver::{observe, observe_in_detail};
@@ -57,6 +58,18 @@ pub fn add_requirements(questions: &mut Questions, spec: &Spec) {
             host.ports = wanted.ports.into_iter().flat_map(|ports| ports.0).collect();
             host.health.get_or_insert_default();
         }
+    }
+}
+
+/// Asks the API whether it would accept the user's manifests that differ from their objects, and adds its answers to `observed`. Sends
+/// nothing if all of them are in sync.
+pub async fn add_dry_runs(providers: &[Arc<dyn Provider>], spec: &Spec, observed: &mut Observation) {
+    let objects = fmp_plan::dry_run::candidates(spec, observed);
+    let mut mains = observed.api.known().into_iter().flat_map(|api| &api.ready);
+    let Some((main, _)) = mains.find(|(_, ready)| **ready == Fact::Known(true) && !objects.is_empty()) else { return };
+    let main = main.clone();
+    for provider in providers {
+        observed.details.dry_runs.extend(provider.dry_run(&main, &objects).await);
     }
 }
 

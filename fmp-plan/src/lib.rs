@@ -9,6 +9,7 @@ mod basis;
 pub mod codec;
 mod diff;
 pub mod doctor;
+pub mod dry_run;
 mod expand;
 pub mod fact;
 pub mod lint;

@@ -67,6 +67,12 @@ pub struct Step {
 }
 
 impl Step {
+    /// Whether the step deletes an object that the next step creates again.
+    pub fn replaces_object(&self) -> bool {
+        let object = self.id.as_str().strip_prefix("cluster/object/").and_then(|id| id.strip_suffix("/delete"));
+        matches!(&self.action, Action::DeleteObject { key, .. } if object == Some(key))
+    }
+
     /// A step that belongs to no plan: it waits for no other step and interrupts nothing.
     pub fn alone(id: impl Into<Arc<str>>, subject: Subject, action: Action) -> Self {
         Self {

@@ -17,6 +17,7 @@ use fmp_core::{
     resource::{Holding, KeyKind, KeyNumber},
     spec::{KeySet, Keys},
 };
+use fmp_sim::world::backup::SavedCluster;
 use miette::{IntoDiagnostic as _, WrapErr as _, miette};
 
 use super::{Mains, program, workspace::Workspace};
@@ -35,6 +36,8 @@ pub(crate) struct OpenBackup {
     /// What the mains of the cluster need from the backup.
     pub(crate) mains: Mains,
     pub(super) folder: Workspace,
+    /// The content, if the cluster is simulated. The folder is empty then.
+    pub(crate) simulated: Option<SavedCluster>,
 }
 
 impl OpenBackup {
@@ -43,6 +46,10 @@ impl OpenBackup {
     /// # Errors
     /// The key does not fit; or the backup is damaged, incomplete, or that of another cluster.
     pub(crate) async fn open(cluster: &Cluster, file: &Path, identity: &Path) -> miette::Result<Self> {
+        // A simulated copy of a cluster can also verify the backups of the real one.
+        if cluster.is_simulated() && super::simulated::is_backup(file) {
+            return super::simulated::open(cluster, file);
+        }
         let mains = Mains::of(&cluster.spec, &cluster.lock)?;
         let (name, keys) = (cluster.spec.name.clone(), cluster.spec.keys.clone());
         let wanted = WantedContent { cluster: name, files: mains.shared_files(), keys };
@@ -51,7 +58,7 @@ impl OpenBackup {
         let into = folder.path().to_owned();
         let reading = tokio::task::spawn_blocking(move || decrypt(&age, &file, &identity, &into, &wanted));
         let description = reading.await.into_diagnostic()??;
-        Ok(Self { description, mains, folder })
+        Ok(Self { description, mains, folder, simulated: None })
     }
 
     /// The folder with the files of the backup, by their names in it. The folder is also the place for temporary files with

@@ -49,7 +49,10 @@ pub async fn backup(cluster: &Cluster, to: impl AsRef<Path>) -> Result<Saved> {
         )
         .into());
     }
-    let (connections, to) = (cluster.real_hosts()?, to.as_ref());
+    let (connections, to) = (cluster.connections()?, to.as_ref());
+    if let Some(world) = &connections.world {
+        return Ok(super::simulated::make(cluster, world, to).await?);
+    }
     fs::create_dir_all(to).into_diagnostic().wrap_err_with(|| to.display().to_string())?;
     for (node, _) in cluster.spec.mains() {
         let link = &connections.links[node];
@@ -62,7 +65,11 @@ pub async fn backup(cluster: &Cluster, to: impl AsRef<Path>) -> Result<Saved> {
             Err(why) => cluster.note(&format!("{node} made no backup: {why}")),
         }
     }
-    Err(miette!(help = "`fmp doctor` names what is wrong with the cluster", "no main could make a backup").into())
+    Err(no_main().into())
+}
+
+pub(super) fn no_main() -> miette::Report {
+    miette!(help = "`fmp doctor` names what is wrong with the cluster", "no main could make a backup")
 }
 
 fn copy_error(node: &NodeName, made: &MadeBackup) -> String {

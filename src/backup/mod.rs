@@ -6,6 +6,7 @@
 mod archive;
 mod mains;
 mod make;
+mod simulated;
 mod snapshot;
 mod storage;
 mod trial;
@@ -20,6 +21,7 @@ pub(crate) use archive::OpenBackup;
 use fmp_core::backup::Backup;
 use mains::Mains;
 pub use make::{Saved, backup, storage_note};
+pub(crate) use simulated::open as open_simulated;
 pub(crate) use storage::found;
 pub use storage::{Listed, list};
 pub use workspace::remove_abandoned;
@@ -43,7 +45,13 @@ pub struct Verified {
 /// The key does not fit; or the backup is damaged, incomplete, or that of another cluster.
 pub async fn verify(cluster: &Cluster, file: &Path, identity: &Path) -> Result<Verified> {
     let backup = OpenBackup::open(cluster, &found(cluster, file).await?.path(), identity).await?;
-    let objects = trial::count_objects(cluster, &backup).await?;
+    let objects = match &backup.simulated {
+        Some(content) => content.object_keys().fold(BTreeMap::new(), |mut counts, key| {
+            *counts.entry(key.split('/').next().unwrap_or_default().to_owned()).or_default() += 1;
+            counts
+        }),
+        None => trial::count_objects(cluster, &backup).await?,
+    };
     Ok(Verified { description: backup.description, objects })
 }
 

@@ -56,7 +56,7 @@ impl OpenBackup {
             keys: 0,
             files: [(SNAPSHOT.to_owned(), digest)].into(),
         };
-        Ok(Self { description, mains, folder })
+        Ok(Self { description, mains, folder, simulated: None })
     }
 }
 

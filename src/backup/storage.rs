@@ -9,7 +9,7 @@ use fmp_core::{credentials, host_program::backup::id_and_time_of_backup};
 use fmp_s3::{Keys, Storage, Stored};
 use miette::{IntoDiagnostic as _, WrapErr as _, miette};
 
-use super::workspace::Workspace;
+use super::{simulated, workspace::Workspace};
 use crate::{Cluster, Result};
 
 /// What a backup in the bucket begins with on the command line.
@@ -57,6 +57,9 @@ pub struct Listed {
 /// # Errors
 /// `cluster.toml` has no section `[backup.storage]`, or the storage does not answer.
 pub async fn list(cluster: &Cluster) -> Result<Vec<Listed>> {
+    if cluster.is_simulated() {
+        return Ok(simulated::list(cluster)?);
+    }
     let (storage, name) = (connect(cluster)?, cluster.spec.name.clone());
     Ok(in_background(move || backups(&storage, &name)).await?)
 }
@@ -69,6 +72,12 @@ pub(crate) async fn found(cluster: &Cluster, named: &Path) -> miette::Result<Fou
     let Some(name) = named.to_str().and_then(|named| named.strip_prefix(IN_BUCKET)) else {
         return Ok(FoundBackup::Own(named.to_owned()));
     };
+    if cluster.is_simulated() {
+        let found = simulated::list(cluster)?.into_iter().rfind(|backup| name == LATEST || backup.name == name);
+        let found =
+            found.ok_or_else(|| miette!("the bucket has no such backup of the cluster {}", cluster.spec.name))?;
+        return Ok(FoundBackup::Own(simulated::bucket(cluster)?.join(found.name)));
+    }
     let (storage, owner, name) = (connect(cluster)?, cluster.spec.name.clone(), name.to_owned());
     let folder = Workspace::on_disk()?;
     let to = folder.path().join(FETCHED);

@@ -1,8 +1,12 @@
 //! Downloads or builds the programs and images that a cluster needs, and writes `bundle.lock`.
 
 mod earlier;
+mod programs;
 
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 use fmp_bundle::{
     Manifest, Progress, Selection, Tools, Transfer,
@@ -10,6 +14,7 @@ use fmp_bundle::{
 };
 use fmp_core::{KubeVersion, bundle::Lock, host_program, role, spec::Spec};
 
+pub use self::programs::read_spec;
 use crate::{Files, Result};
 
 /// The flags of `fmp bundle build`. Start with `Options::default()`.
@@ -69,7 +74,14 @@ fn build(
     let previous = lock::read(&lock_path).or_else(|error| if options.update { Ok(None) } else { Err(error) })?;
     let locked = previous.as_ref().filter(|_| !options.update);
     let description = bundle_description(files, options.manifest.as_deref(), spec)?;
-    let manifest = select(description.clone(), options, spec, locked, |line| events(Event::Note(line)))?;
+    let mut with_images = description.clone();
+    // Without a specification, the images of charts stay as the lock has them.
+    let images = spec.map_or_else(|| previous.iter().flat_map(Manifest::added_images).collect(), role::rendered_images);
+    for image in with_images.add_images(images) {
+        events(Event::Note(format!("nodes will pull {image} themselves: a bundle holds images only by their tags")));
+    }
+    let manifest =
+        select(with_images, options, spec.map(|spec| (spec, files)), locked, |line| events(Event::Note(line)))?;
     let progress = |progress| events(Event::Progress(progress));
     let transfers = |transfer| events(Event::Transfer(transfer));
     let make = |manifest: &Manifest, locked: Option<&Lock>| {
@@ -91,15 +103,18 @@ fn build(
 fn select(
     manifest: Manifest,
     options: &Options,
-    spec: Option<&Spec>,
+    cluster: Option<(&Spec, &Files)>,
     locked: Option<&Lock>,
     note: impl Fn(String),
 ) -> miette::Result<Manifest> {
     let selection = Selection { prefer: &options.prefer, without: &options.without, locked };
-    let needed = |manifest: &Manifest| match spec {
+    let programs = cluster.map(|(_, files)| files.needed_programs()).unwrap_or_default();
+    let with_programs =
+        |used: BTreeSet<String>| used.into_iter().chain(programs.iter().map(ToString::to_string)).collect();
+    let needed = |manifest: &Manifest| match cluster {
         _ if options.all => None,
         // If the description lacks something, everything is built, and `fmp plan` names what is missing.
-        Some(spec) => role::used(spec, &manifest.outline()).ok(),
+        Some((spec, _)) => role::used(spec, &manifest.outline()).ok().map(with_programs),
         None => Some(manifest.whole()),
     };
     let selected = manifest.select(&selection, &needed)?;

@@ -110,6 +110,7 @@ impl Cluster {
         settings.packing = if machines.is_some() { Packing::Plain } else { Packing::Gzip };
         settings.directories = self.spec.profile.settings.directories.clone();
         settings.secret_files = referenced_files::paths_by_digest(self.files.folder(), &self.spec);
+        settings.secret_values.clone_from(&self.secret_values);
         // Commands that only observe work with unreadable credentials, too.
         settings.registry_credentials.clone_from(&self.credentials);
         settings.storage_keys.clone_from(&self.storage_keys);

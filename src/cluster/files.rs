@@ -1,14 +1,18 @@
 //! Where the files of a cluster are on this computer, and how they are read.
 
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 use fmp_bundle::Store;
 use fmp_core::{
     bundle::Lock,
-    manifest::Unread,
+    manifest::{Unread, sops::SecretValues},
     profile::Profiles,
     spec::{self, Environment, Spec},
 };
+use fmp_providers::simulated::state_file;
 use miette::{IntoDiagnostic as _, WrapErr as _, miette};
 
 use super::{manifests, referenced_files, simulated_lock, text::read};
@@ -38,6 +42,7 @@ pub(crate) struct Content {
     pub(super) text: String,
     /// Files in folders of manifests that could not be read. `None` if the folders were not read at all.
     pub(super) unread: Option<Unread>,
+    pub(super) secret_values: SecretValues,
 }
 
 impl Files {
@@ -57,6 +62,24 @@ impl Files {
     /// A file can't be read or has mistakes. The error lists all mistakes in `cluster.toml`.
     pub fn read_spec(&self) -> Result<Spec> {
         Ok(self.read_all()?.spec)
+    }
+
+    /// Reads `cluster.toml` without its manifests and its platform.
+    ///
+    /// # Errors
+    /// The file can't be read or has mistakes.
+    pub fn read_spec_of_machines(&self) -> Result<Spec> {
+        Ok(self.read_machines()?.spec)
+    }
+
+    /// The programs that are needed to read the manifests, and that the store lacks.
+    pub(crate) fn missing_programs(&self) -> impl Iterator<Item = &'static str> {
+        self.needed_programs().into_iter().filter(|name| manifests::in_store(self, name).is_none())
+    }
+
+    /// The programs that are needed to read the manifests.
+    pub(crate) fn needed_programs(&self) -> BTreeSet<&'static str> {
+        read(&self.file).map(|text| manifests::needed_programs(self, &text)).unwrap_or_default()
     }
 
     /// Reads the bundle's lock.
@@ -85,7 +108,7 @@ impl Files {
     pub(super) fn lock_for(&self, spec: &Spec) -> Result<Lock> {
         let is_optional = spec.environment == Environment::Sim && self.lock.is_none();
         if is_optional && matches!(self.lock_path().try_exists(), Ok(false)) {
-            return Ok(simulated_lock::of(spec)?);
+            return Ok(simulated_lock::of(spec, &state_file(&self.file))?);
         }
         self.read_lock()
     }
@@ -93,19 +116,25 @@ impl Files {
     pub(super) fn read_all(&self) -> miette::Result<Content> {
         let (name, text, profiles) = self.read_cluster_file()?;
         let mut beside = referenced_files::read_platform_files(self.folder(), &text)?;
-        let (manifests, unread) = manifests::read_all(self.folder(), &text)?;
+        let kubernetes = || Ok(spec::parse_machines(&name, &text, &profiles)?.kubernetes);
+        let manifests::AllFolders { manifests, unread, secret_values } = manifests::read_all(self, &text, kubernetes)?;
         beside.manifests = manifests;
         let spec = spec::parse_with(&name, &text, &profiles, &beside)?;
         if let Some(tls) = spec.platform.as_ref().and_then(|platform| platform.tls.as_ref()) {
             referenced_files::check_key_pair(self.folder(), tls)?;
         }
-        Ok(Content { spec, text, unread: Some(unread) })
+        Ok(Content { spec, text, unread: Some(unread), secret_values })
     }
 
     /// Reads `cluster.toml` without the files of the platform and of manifests, which may be missing.
     pub(crate) fn read_machines(&self) -> miette::Result<Content> {
         let (name, text, profiles) = self.read_cluster_file()?;
-        Ok(Content { spec: spec::parse_machines(&name, &text, &profiles)?, text, unread: None })
+        Ok(Content {
+            spec: spec::parse_machines(&name, &text, &profiles)?,
+            text,
+            unread: None,
+            secret_values: SecretValues::new(),
+        })
     }
 
     /// Returns the name and the text of `cluster.toml`, and the profiles that it can choose from.

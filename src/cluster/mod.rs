@@ -21,7 +21,7 @@ use fmp_bundle::Store;
 use fmp_core::{
     bundle::Lock,
     credentials::Credentials,
-    manifest::Unread,
+    manifest::{Unread, sops::SecretValues},
     observed::{Observation, Observed},
     role::LowerError,
     spec::{Environment, Spec},
@@ -56,6 +56,8 @@ pub struct Cluster {
     pub(crate) text: String,
     /// Files in folders of manifests that could not be read. `None` if the folders were not read at all.
     unread: Option<Unread>,
+    /// The values of the Secrets in encrypted manifests.
+    secret_values: SecretValues,
     pub(crate) lock: Lock,
     route: OnceLock<Result<Route, LowerError>>,
     pub(crate) store: Store,
@@ -89,7 +91,7 @@ impl Cluster {
         Self::new(files.read_machines()?, files)
     }
 
-    fn new(Content { spec, text, unread }: Content, files: Files) -> Result<Self> {
+    fn new(Content { spec, text, unread, secret_values }: Content, files: Files) -> Result<Self> {
         let lock = files.lock_for(&spec)?;
         let (credentials, storage_keys) = match spec.environment {
             Environment::Sim => (None, None),
@@ -104,6 +106,7 @@ impl Cluster {
             spec,
             text,
             unread,
+            secret_values,
             lock,
             route: OnceLock::new(),
             store,
@@ -167,7 +170,9 @@ impl Cluster {
                 observe::add_health(&mut questions, &self.spec);
             }
         }
-        Ok(observe::observe_in_detail(providers, &Context::default(), &questions).await)
+        let mut observed = observe::observe_in_detail(providers, &Context::default(), &questions).await;
+        observe::add_dry_runs(providers, &self.spec, &mut observed).await;
+        Ok(observed)
     }
 
     /// Makes the plan for an observation. It deletes no object whose manifest may be in an unread file, or in a git commit that was
@@ -227,11 +232,12 @@ impl Cluster {
         match &self.storage_keys {
             Some(Ok(keys)) => Ok(keys),
             Some(Err(why)) => Err(miette!(help = help, "{why}")),
-            None => Err(miette!(
-                help = "docs/BACKUP.md shows how to add it",
-                "cluster.toml has no section [backup.storage]"
-            )),
+            None => Err(no_storage()),
         }
+    }
+
+    pub(crate) fn is_simulated(&self) -> bool {
+        self.spec.environment == Environment::Sim
     }
 
     /// The connections, for work that runs programs on hosts. A simulated cluster is refused.
@@ -278,6 +284,10 @@ impl Cluster {
     pub(crate) fn note(&self, line: &str) {
         (self.listener)(Message::Note(line));
     }
+}
+
+pub(crate) fn no_storage() -> miette::Report {
+    miette!(help = "docs/BACKUP.md shows how to add it", "cluster.toml has no section [backup.storage]")
 }
 
 impl fmt::Debug for Cluster {

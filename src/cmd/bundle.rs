@@ -33,21 +33,29 @@ pub(crate) fn run(files: &Files, command: BundleCommand) -> miette::Result<Exit>
 const PROXY_VARIABLES: [&str; 6] = ["HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"];
 
 fn build(files: &Files, args: BundleBuildArgs) -> miette::Result<Exit> {
-    let spec = spec_if_valid(files);
-    if let Some(spec) = &spec {
-        restart_with_proxy(spec)?;
+    if let Ok(spec) = files.read_spec_of_machines() {
+        restart_with_proxy(&spec)?;
     }
     let mut options = build_bundle::Options::default();
     options.prefer = args.from.iter().map(|kind| kind.parse()).collect::<Result<_, _>>().into_diagnostic()?;
     (options.manifest, options.without) = (args.manifest, args.without);
     (options.update, options.all, options.upgrade_from) = (args.update, args.all, args.upgrade_from);
     let transfers = Transfers::default();
-    let built = fmp::build_bundle(files, spec.as_ref(), &options, &|event| match event {
+    let report = |event| match event {
         Event::Note(line) => output::print_note(&line),
         Event::Progress(progress) => transfers.print_line(&progress.to_string()),
         Event::Transfer(transfer) => transfers.update_bar(&transfer),
         _ => {}
-    })?;
+    };
+    let spec = build_bundle::read_spec(files, &options, &report)?.ok();
+    // A bundle can be built without cluster.toml.
+    if spec.is_none() && files.file.exists() {
+        let file = files.file.display();
+        output::print_note(&format!(
+            "{file} has errors, so it is not known what the cluster needs: everything is built. `fmp plan` shows the errors"
+        ));
+    }
+    let built = fmp::build_bundle(files, spec.as_ref(), &options, &report)?;
     output::print(&format!(
         "the bundle is complete: {} artifacts, listed in {}\n",
         built.all_entries().count(),
@@ -66,21 +74,6 @@ fn restart_with_proxy(spec: &Spec) -> miette::Result<()> {
     let program = std::env::current_exe().into_diagnostic()?;
     let error = Command::new(program).args(std::env::args_os().skip(1)).envs(environment).exec();
     Err(error).into_diagnostic().wrap_err("fmp can't be started again with the proxy of cluster.toml")
-}
-
-/// `cluster.toml`, if there is one. A bundle can be built without it.
-fn spec_if_valid(files: &Files) -> Option<Spec> {
-    if !files.file.exists() {
-        return None;
-    }
-    let spec = files.read_spec();
-    if spec.is_err() {
-        let file = files.file.display();
-        output::print_note(&format!(
-            "{file} has errors, so it is not known what the cluster needs: everything is built. `fmp plan` shows the errors"
-        ));
-    }
-    spec.ok()
 }
 
 fn verify(files: &Files) -> miette::Result<Exit> {

@@ -454,6 +454,15 @@ pub(crate) enum Fault {
         /// How many of them the budget requires to be available
         least: usize,
     },
+    /// Change a field of an object, as `kubectl edit` does
+    EditObject {
+        /// The object, such as Deployment/kube-system/coredns
+        object: String,
+        /// The field, such as spec.replicas
+        field: String,
+        /// The new value: JSON, or else a text
+        value: String,
+    },
     /// Let time pass, on all machines
     Later {
         /// How many seconds

@@ -1,7 +1,7 @@
 //! `fmp fault`: causes a fault in a simulated cluster.
 
 use fmp::Cluster;
-use fmp_core::NodeName;
+use fmp_core::{NodeName, manifest::FieldPath, tree::Tree};
 use fmp_sim::World;
 use miette::{IntoDiagnostic as _, miette};
 
@@ -80,6 +80,7 @@ fn missing_requirement(world: &World, node: &NodeName, fault: &Fault) -> Option<
         | Fault::Kernel { .. }
         | Fault::CgroupV1
         | Fault::Deploy { .. }
+        | Fault::EditObject { .. }
         | Fault::Later { .. } => return None,
     };
     (!is_there).then_some(missing)
@@ -126,6 +127,12 @@ fn cause_fault(world: &mut World, node: &NodeName, fault: &Fault) -> Result<(), 
         Fault::Mtu { bytes } => world.set_mtu(node, *bytes),
         Fault::DropRoutes => world.drop_routes(node),
         Fault::Deploy { pods, least } => world.deploy(*pods, *least),
+        Fault::EditObject { object, field, value } => {
+            let value = serde_json::from_str(value).unwrap_or_else(|_| Tree::Text(value.clone()));
+            if !FieldPath::parse(field).is_some_and(|path| world.edit_object(object, &path, value)) {
+                return Err(format!("the simulator knows no object {object} with a field {field}"));
+            }
+        }
         Fault::Later { seconds } => world.pass_s(i64::from(*seconds)),
     }
     Ok(())

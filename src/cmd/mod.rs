@@ -49,8 +49,8 @@ pub(crate) async fn run(cli: Cli) -> miette::Result<Exit> {
         Command::Status(args) => status::run(machines, &args).await,
         Command::History(args) => history::run(&machines()?, &args).await,
         Command::Graph => graph::run(&cluster()?),
-        Command::Kubeconfig(args) => access::kubeconfig(&cluster()?, &args).await,
-        Command::Credential => access::credential(&cluster()?).await,
+        Command::Kubeconfig(args) => access::kubeconfig(&machines()?, &args).await,
+        Command::Credential => access::credential(&machines()?).await,
         Command::Kubectl(args) => access::kubectl(&machines()?, &args).await,
         Command::Backup(args) => match &args.command {
             None => until_stopped(backup::make(&machines()?, &args.to)).await,

@@ -44,6 +44,8 @@ pub(crate) async fn run(cluster: &Cluster, args: &PlanArgs) -> miette::Result<Ex
     }
     if args.format == Format::Text && args.format_version.is_some_and(|version| version != *FORMATS.end()) {
         output::pager::print(&render::text(plan));
+    } else if args.format == Format::Markdown {
+        output::print(&plans::markdown(cluster, &observed, plan));
     } else {
         print(plan, args.format, || plans::context(cluster, &observed, plan))?;
     }

@@ -3,7 +3,10 @@
 use std::{sync::Arc, sync::mpsc, thread, time::Duration};
 
 use fmp_core::observed::Observed;
-use fmp_plan::{Plan, render::Times};
+use fmp_plan::{
+    Plan,
+    render::{Timeline, Times},
+};
 use fmp_sim::{
     Case,
     rehearsal::{self, Calm},
@@ -17,7 +20,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 
 /// Returns the times of a plan. `None` if there are no steps, if the simulation does not end soon, or if its copy of the cluster
 /// gets another plan.
-pub(super) fn times(cluster: &Cluster, observed: &Observed, plan: &Plan) -> Option<Times> {
+pub(super) fn times(cluster: &Cluster, observed: &Observed, plan: &Plan) -> Option<(Times, Timeline)> {
     if plan.steps.is_empty() {
         return None;
     }
@@ -30,8 +33,8 @@ pub(super) fn times(cluster: &Cluster, observed: &Observed, plan: &Plan) -> Opti
         let world = case.mirror(&observed, Pace::Measured).ok();
         // The times of another plan would say nothing about this one.
         let world = world.filter(|world| rehearsal::plan(&case, world).is_ok_and(|theirs| theirs.steps == steps));
-        _ = sender.send(world.and_then(|world| rehearsal::calm_first_plan(&case, &world).ok()));
+        _ = sender.send(world.and_then(|world| rehearsal::calm_with_timeline(&case, &world).ok()));
     });
-    let Calm { millis, without_api_ms, below_full_ms, .. } = receiver.recv_timeout(PATIENCE).ok()??;
-    Some(Times { total_ms: millis, without_api_ms, without_voter_ms: below_full_ms })
+    let (Calm { millis, without_api_ms, below_full_ms, .. }, timeline) = receiver.recv_timeout(PATIENCE).ok()??;
+    Some((Times { total_ms: millis, without_api_ms, without_voter_ms: below_full_ms }, timeline))
 }

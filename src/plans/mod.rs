@@ -7,7 +7,10 @@ use std::path::Path;
 
 pub use committed::compare_with_file;
 use fmp_core::observed::Observation;
-use fmp_plan::{Plan, codec, render::TextContext};
+use fmp_plan::{
+    Plan, codec,
+    render::{self, TextContext, Timeline},
+};
 use fmp_providers::hosts::error_with_causes;
 use miette::{IntoDiagnostic as _, WrapErr as _};
 
@@ -56,8 +59,17 @@ pub fn json(plan: &Plan) -> Result<String> {
 /// What a reader should know besides the plan: how long it takes, and which consents it does not need. Blocks for up to three
 /// seconds, because the time is estimated by a simulation.
 pub fn context(cluster: &Cluster, observed: &Observation, plan: &Plan) -> TextContext {
-    TextContext {
-        times: estimate::times(cluster, observed, plan),
-        unused_consents: cluster.spec.consents.difference(&plan.consents).cloned().collect(),
-    }
+    context_with_timeline(cluster, observed, plan).0
+}
+
+/// The plan as Markdown for a pull request, with its [`context`] and a chart of what runs when.
+pub fn markdown(cluster: &Cluster, observed: &Observation, plan: &Plan) -> String {
+    let (context, timeline) = context_with_timeline(cluster, observed, plan);
+    render::markdown_with_timeline(plan, &context, &timeline)
+}
+
+fn context_with_timeline(cluster: &Cluster, observed: &Observation, plan: &Plan) -> (TextContext, Timeline) {
+    let (times, timeline) = estimate::times(cluster, observed, plan).unzip();
+    let unused_consents = cluster.spec.consents.difference(&plan.consents).cloned().collect();
+    (TextContext { times, unused_consents }, timeline.unwrap_or_default())
 }

@@ -78,9 +78,10 @@ pub async fn open<'a>(cluster: &'a Cluster, file: &Path, identity: Option<&Path>
     // A restore needs a plan, and must not find that out after it has started machines.
     cluster.unread_files()?;
     cluster.check_credentials()?;
-    let connections = cluster.real_hosts()?;
+    let connections = cluster.connections()?;
     let file = backup::found(cluster, file).await?;
     let backup = match identity {
+        _ if cluster.is_simulated() => backup::open_simulated(cluster, &file.path())?,
         Some(identity) => OpenBackup::open(cluster, &file.path(), identity).await?,
         None => OpenBackup::of_snapshot(cluster, connections, &file.path()).await?,
     };
@@ -100,7 +101,7 @@ pub async fn check(Opened { cluster, backup }: &Opened<'_>) -> Result<Result<(),
 /// # Errors
 /// Another run has the lease, or a host failed. The same call continues an interrupted restore.
 pub async fn restore(Opened { cluster, backup }: &Opened<'_>) -> Result<Result<(), Refusal>> {
-    let connections = cluster.real_hosts()?;
+    let connections = cluster.connections()?;
     let mut seen = examine(cluster, backup).await?;
     if let Ok(Seen { observed, .. }) = &seen
         && start_machines(cluster, connections, observed).await?
@@ -118,7 +119,13 @@ pub async fn restore(Opened { cluster, backup }: &Opened<'_>) -> Result<Result<(
         return Ok(Err(Refusal::Blocked(Box::new(plan))));
     }
     let lease = lease_of(cluster, &observed).await?;
-    let restored = restore_hosts(cluster, connections, &observed, (backup, origin), &lease).await;
+    let restored = match connections.world.as_ref().zip(backup.simulated.clone()) {
+        Some((world, content)) => {
+            let mains: Vec<NodeName> = backup.mains.members.keys().cloned().collect();
+            world.change(move |world| world.restore(&content, &origin.token, &mains)).await.into_diagnostic()
+        }
+        None => restore_hosts(cluster, connections, &observed, (backup, origin), &lease).await,
+    };
     lease.release().await;
     Ok(Ok(restored?))
 }
@@ -131,9 +138,10 @@ struct Seen {
 
 /// Observes the hosts, and checks that the backup may be restored on them.
 async fn examine(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<Seen, Refusal>> {
-    let (connections, observed) = (cluster.real_hosts()?, cluster.observe(QuestionSet::Plan).await?);
+    let (connections, observed) = (cluster.connections()?, cluster.observe(QuestionSet::Plan).await?);
     let mut origins = BTreeMap::new();
-    for (main, _) in cluster.spec.mains().filter(|(main, _)| observed.host(main).is_some_and(|host| host.etcd_data)) {
+    let has_data = |main: &NodeName| !cluster.is_simulated() && observed.host(main).is_some_and(|host| host.etcd_data);
+    for (main, _) in cluster.spec.mains().filter(|(main, _)| has_data(main)) {
         if let Some(origin) = connections.hosts.etcd_origin(main).await.into_diagnostic()? {
             origins.insert(main.clone(), origin);
         }

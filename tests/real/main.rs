@@ -12,6 +12,7 @@ mod bad_programs;
 mod bring_up;
 mod bucket;
 mod busy;
+mod charts;
 mod clients;
 mod components;
 mod crash;
@@ -34,6 +35,7 @@ mod kubeconfig;
 mod lab;
 mod lost_quorum;
 mod main_off;
+mod manifests;
 mod objects;
 mod packages;
 mod places;
@@ -89,6 +91,7 @@ const CHECKS: &[Check] = &[
     Check { name: "real_doctor", begin: Begin::InSync, minutes: 30, run: doctor::run },
     Check { name: "real_backup", begin: Begin::InSync, minutes: 15, run: backup::run },
     Check { name: "real_objects", begin: Begin::InSync, minutes: 15, run: objects::run },
+    Check { name: "real_manifests", begin: Begin::InSync, minutes: 15, run: manifests::run },
     Check { name: "real_history", begin: Begin::InSync, minutes: 15, run: history::run },
     Check { name: "real_components", begin: Begin::InSync, minutes: 15, run: components::run },
     Check { name: "real_entrance", begin: Begin::InSync, minutes: 60, run: entrance::run },
@@ -125,6 +128,7 @@ const CHECKS: &[Check] = &[
     Check { name: "real_full_bad_upgrade", begin: Begin::Nothing, minutes: 30, run: bad_programs::run_in_upgrade },
     Check { name: "real_full_updates", begin: Begin::InSync, minutes: 40, run: updates::run },
     Check { name: "real_full_reboots", begin: Begin::InSync, minutes: 20, run: power::reboots },
+    Check { name: "real_full_charts", begin: Begin::InSync, minutes: 20, run: charts::run },
     Check { name: "real_full_ingress", begin: Begin::InSync, minutes: 15, run: ingress::run },
     Check { name: "real_full_services", begin: Begin::InSync, minutes: 15, run: services::run },
     Check { name: "real_full_images", begin: Begin::Nothing, minutes: 30, run: images::run },

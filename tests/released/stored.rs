@@ -17,11 +17,14 @@ use crate::{
 const CORRECTED: &[(&str, &str, i32, &str)] = &[
     ("leaving", "plan --observed observed.json --check plan.txt -> 0", 2, KEYS),
     ("leaving", "plan --check plan.txt -> 0", 2, KEYS),
+    ("settings-2", "backup -> 1", 0, PRACTICE),
+    ("settings-2", "backup list -> 1", 0, PRACTICE),
     ("upgrade", "plan --observed observed.json --check plan.txt -> 0", 2, ADMINISTRATORS),
     ("upgrade", "plan --check plan.txt -> 0", 2, ADMINISTRATORS),
 ];
 const ADMINISTRATORS: &str =
     "administrators had no rights until the end of the plan, since their new group got them last";
+const PRACTICE: &str = "a simulated cluster refused backups, although every command was said to work there";
 const KEYS: &str = "a node left with valid certificates and keys of the cluster, which the plan deletes now";
 
 /// Plays the `story` of a folder: what is wrong, if anything.

@@ -16,11 +16,14 @@ pub enum Place {
 /// ([the API's reference](https://kubernetes.io/docs/reference/generated/kubernetes-api/v1.29/)).
 const KUBERNETES_KINDS: &[(&str, &str, Place)] = &[
     ("", "ConfigMap", Place::Namespace),
+    ("", ENDPOINTS, Place::Namespace),
     ("", "LimitRange", Place::Namespace),
     ("", "Namespace", Place::Cluster),
     ("", "PersistentVolume", Place::Cluster),
     ("", "PersistentVolumeClaim", Place::Namespace),
     ("", "Pod", Place::Namespace),
+    ("", "PodTemplate", Place::Namespace),
+    ("", "ReplicationController", Place::Namespace),
     ("", "ResourceQuota", Place::Namespace),
     ("", SECRET, Place::Namespace),
     ("", "Service", Place::Namespace),
@@ -55,6 +58,9 @@ pub const SECRET: &str = "Secret";
 /// labels of their Service.
 pub const SLICE: &str = "EndpointSlice";
 
+/// The older kind with the same purpose as [`SLICE`].
+pub const ENDPOINTS: &str = "Endpoints";
+
 /// The kind of objects that define other kinds.
 pub const CRD: &str = "CustomResourceDefinition";
 
@@ -73,6 +79,7 @@ pub fn list_path(word: &str) -> Option<String> {
     let name = kind.to_lowercase();
     let plural = match name.strip_suffix('y') {
         Some(stem) => format!("{stem}ies"),
+        None if *kind == ENDPOINTS => name,
         None if name.ends_with('s') => format!("{name}es"),
         None => format!("{name}s"),
     };
@@ -117,7 +124,8 @@ pub fn is_foreign(word: &str) -> bool {
 }
 
 /// The kinds of objects that create pods, and the kind `Pod` itself.
-const WORKLOADS: [&str; 7] = ["CronJob", "DaemonSet", "Deployment", "Job", "Pod", "ReplicaSet", "StatefulSet"];
+const WORKLOADS: [&str; 8] =
+    ["CronJob", "DaemonSet", "Deployment", "Job", "Pod", "ReplicaSet", "ReplicationController", "StatefulSet"];
 
 /// Whether pods stop if an object of a kind is deleted. `word` is the kind's name as [`word`] returns it.
 pub fn is_workload(word: &str) -> bool {

@@ -6,7 +6,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use super::{Fault, object, yaml};
+use super::{Fault, collect::object, yaml};
 use crate::{
     resource::{Object, Text},
     tree::Tree,

@@ -1,5 +1,7 @@
 //! Tests of reading manifests: correct files, and files with mistakes.
 
+mod rendered;
+
 use super::*;
 
 fn file(text: &str) -> ManifestFile {

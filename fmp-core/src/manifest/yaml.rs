@@ -14,14 +14,27 @@ use saphyr::{LoadableYamlNode as _, MarkedYaml, Scalar, YamlData};
 use super::{
     Fault,
     layout::{Layout, Lines},
+    origin::LineNumbers,
 };
 use crate::{
     text::{lookalike, lookalike_in_syntax},
     tree::Tree,
 };
 
-/// Words that are true or false in YAML 1.1. In YAML 1.2 most of them are texts.
+/// Four words that are true in YAML 1.1, and four that are false. In YAML 1.2 most of them are texts.
 const AMBIGUOUS_WORDS: [&str; 8] = ["y", "yes", "on", "true", "n", "no", "off", "false"];
+
+/// The fields whose lines are not recorded. The schema of a custom kind can have ten thousands of them.
+const LARGE_FIELD: &str = "openAPIV3Schema";
+
+/// Who has written a text.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Dialect {
+    /// A person, who can correct what programs read differently.
+    Written,
+    /// A program. Words such as `yes` and numbers such as `0644` are read as kubectl reads them.
+    Rendered,
+}
 
 /// One YAML document of a file.
 #[derive(Debug)]
@@ -29,24 +42,38 @@ pub(super) struct Document {
     pub(super) tree: Tree,
     /// The place of the document's first line.
     pub(super) place: Range<usize>,
+    pub(super) lines: LineNumbers,
 }
 
 /// Reads all documents of a file, except empty ones. Also returns all mistakes. A document with a mistake is left out.
-pub(super) fn documents(text: &str) -> (Vec<Document>, Vec<Fault>) {
+pub(super) fn documents(text: &str, dialect: Dialect) -> (Vec<Document>, Vec<Fault>) {
     let nodes = match load(text) {
         Ok(nodes) => nodes,
         Err(fault) => return json(text).map_or_else(|| (Vec::new(), vec![fault]), |documents| (documents, Vec::new())),
     };
-    let reader = Reader::new(text);
+    let reader = Reader { dialect, ..Reader::new(text) };
     let (mut documents, mut faults) = (Vec::new(), Vec::new());
     for node in &nodes {
         let earlier = faults.len();
         let tree = reader.tree(node, &mut faults);
         if faults.len() == earlier && tree != Tree::Null {
-            documents.push(Document { tree, place: reader.place(node) });
+            documents.push(Document { tree, place: reader.place(node), lines: line_numbers(node, node) });
         }
     }
     (documents, faults)
+}
+
+/// The lines of a value and its parts. The line of the value itself is that of `first`, which is its key in a map.
+fn line_numbers(first: &MarkedYaml<'_>, value: &MarkedYaml<'_>) -> LineNumbers {
+    let parts = match &value.data {
+        _ if first.data.as_str() == Some(LARGE_FIELD) => Vec::new(),
+        YamlData::Sequence(list) => list.iter().map(|item| (Box::default(), line_numbers(item, item))).collect(),
+        YamlData::Mapping(map) => {
+            map.iter().filter_map(|(key, value)| Some((key.data.as_str()?.into(), line_numbers(key, value)))).collect()
+        }
+        _ => Vec::new(),
+    };
+    LineNumbers { line: first.span.start.line(), parts }
 }
 
 /// Reads all documents of a file that is part of FMP, with their layout.
@@ -73,13 +100,14 @@ fn load(text: &str) -> Result<Vec<MarkedYaml<'_>>, Fault> {
 fn json(text: &str) -> Option<Vec<Document>> {
     let mut trees = serde_json::Deserializer::from_str(text).into_iter::<Tree>();
     let mut documents = Vec::new();
-    let mut end = 0;
+    let (mut end, mut number, mut counted) = (0, 1, 0);
     while let Some(tree) = trees.next() {
         let tree = tree.ok().filter(|tree| tree.map().is_some())?;
         let start = end + text[end..].find('{')?;
         end = trees.byte_offset();
         let line = text[start..end].find('\n').map_or(end, |length| start + length);
-        documents.push(Document { tree, place: start..line });
+        (number, counted) = (number + text[counted..start].matches('\n').count(), start);
+        documents.push(Document { tree, place: start..line, lines: LineNumbers { line: number, parts: Vec::new() } });
     }
     Some(documents)
 }
@@ -88,11 +116,13 @@ struct Reader<'a> {
     text: &'a str,
     /// The position in bytes at which each line begins.
     lines: Vec<usize>,
+    dialect: Dialect,
 }
 
 impl<'a> Reader<'a> {
     fn new(text: &'a str) -> Self {
-        Self { text, lines: iter::once(0).chain(text.match_indices('\n').map(|(at, _)| at + 1)).collect() }
+        let lines = iter::once(0).chain(text.match_indices('\n').map(|(at, _)| at + 1)).collect();
+        Self { text, lines, dialect: Dialect::Written }
     }
 
     /// The value of `node`, or its first mistake.
@@ -214,6 +244,9 @@ impl<'a> Reader<'a> {
         if digits.len() < 2 || !digits.starts_with('0') || !digits.bytes().all(|digit| digit.is_ascii_digit()) {
             return Ok(Tree::Whole(value));
         }
+        if self.dialect == Dialect::Rendered {
+            return Ok(Tree::Whole(i64::from_str_radix(written, 8).unwrap_or(value)));
+        }
         let as_text = format!("`\"{written}\"` for the text, or `{value}` for the number");
         let (message, help) = if digits.contains(['8', '9']) {
             (format!("`{written}` is a number, which loses its first zero"), format!("write {as_text}"))
@@ -247,6 +280,9 @@ impl<'a> Reader<'a> {
         }
         let place = self.place(node);
         if self.text.get(place.clone()) == Some(text) {
+            if self.dialect == Dialect::Rendered {
+                return Ok(Tree::Bool(AMBIGUOUS_WORDS[..4].iter().any(|word| word.eq_ignore_ascii_case(text))));
+            }
             let message = format!("`{text}` is true or false in YAML 1.1 and a text in YAML 1.2");
             let help = format!("write `\"{text}\"` for the text, or `true` or `false`");
             return Err(Fault::new(message, place, "which of the two?", &help));

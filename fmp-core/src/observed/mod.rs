@@ -4,6 +4,7 @@
 
 mod backup;
 mod cluster;
+mod dry_run;
 mod extension_trust;
 mod health;
 mod host;
@@ -19,12 +20,13 @@ use std::collections::BTreeMap;
 
 pub use backup::BackupsSeen;
 pub use cluster::{Api, Etcd, EtcdMember, NodeSeen, OF_REMOVED_MEMBER, PodSeen};
+pub use dry_run::{DryRun, Verdict};
 pub use extension_trust::ExtensionTrust;
 pub use health::{
     ApiHealth, BudgetSeen, BudgetsSeen, EndpointSeen, FileSystem, HostHealth, HostSetup, Latencies, LeaseSeen, Link,
     LoadBalancerSeen, NameAnswer, Route, TightBudgets,
 };
-pub use object::{FieldsSeen, ObjectSeen};
+pub use object::{FieldsSeen, ObjectSeen, THROUGH_SCALE};
 /// Functions for the sets of fields in which the API records who owns a field.
 pub mod field {
     pub use super::object::{find, is, key};

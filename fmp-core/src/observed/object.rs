@@ -27,9 +27,26 @@ pub struct FieldsSeen {
     /// The fields that FMP's field manager owns, in the form in which the API records owned fields
     /// ([`fieldsV1`](https://kubernetes.io/docs/reference/using-api/server-side-apply/#field-management)).
     pub owned: Tree,
-    /// Other field managers that own fields of the object outside its metadata and status.
+    /// Other field managers that own fields of the object outside its metadata and status. Controllers that own only a `caBundle` or the
+    /// rules of an aggregated role are left out. The name of an autoscaler ends with [`THROUGH_SCALE`].
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub others: BTreeSet<String>,
+}
+
+/// Follows the name of a field manager that is not kubectl and has set `replicas` through the subresource `scale`.
+pub const THROUGH_SCALE: &str = "/scale";
+
+impl FieldsSeen {
+    /// Whether an autoscaler has set `replicas`.
+    pub fn is_autoscaled(&self) -> bool {
+        // Observations of earlier releases have only the name of the manager.
+        self.others.iter().any(|name| name.ends_with(THROUGH_SCALE) || name == "kube-controller-manager")
+    }
+
+    /// The other field managers, except autoscalers.
+    pub fn other_writers(&self) -> Vec<&str> {
+        self.others.iter().map(String::as_str).filter(|name| !name.ends_with(THROUGH_SCALE)).collect()
+    }
 }
 
 impl ObjectSeen {

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::Deref};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Api, Etcd, Fact, Host, Machine, Observed};
+use super::{Api, DryRun, Etcd, Fact, Host, Machine, Observed};
 use crate::NodeName;
 
 /// Everything that FMP found out about a cluster at one moment. It dereferences to its [`Observed`], and every `Observed` converts
@@ -33,6 +33,9 @@ pub struct Details {
     /// The version that each member of etcd reports, such as `3.6.5`, by the member's peer URL.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub etcd_versions: BTreeMap<String, String>,
+    /// What the API says about the user's manifests that differ from their objects, by the key of the object.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub dry_runs: BTreeMap<String, DryRun>,
 }
 
 impl Details {
@@ -43,8 +46,11 @@ impl Details {
     /// Merges the details of two providers. A fact about which they disagree becomes unknown.
     #[must_use]
     pub fn merged(self, other: Self) -> Self {
-        let Self { etcd_versions } = self;
-        Self { etcd_versions: without_conflicts(etcd_versions, other.etcd_versions) }
+        let Self { etcd_versions, dry_runs } = self;
+        Self {
+            etcd_versions: without_conflicts(etcd_versions, other.etcd_versions),
+            dry_runs: without_conflicts(dry_runs, other.dry_runs),
+        }
     }
 }
 
@@ -105,7 +111,10 @@ mod tests {
     const FORMAT_1: &str = r#"{"now":7,"machines":"absent","hosts":{},"etcd":"absent","api":"absent"}"#;
 
     fn versions(pairs: &[(&str, &str)]) -> Details {
-        Details { etcd_versions: pairs.iter().map(|&(url, version)| (url.to_owned(), version.to_owned())).collect() }
+        Details {
+            etcd_versions: pairs.iter().map(|&(url, version)| (url.to_owned(), version.to_owned())).collect(),
+            ..Details::default()
+        }
     }
 
     #[test]

@@ -93,7 +93,8 @@ impl Cluster {
     /// order, because each of them may define kinds of objects that the others use.
     fn add_components(&mut self, builder: &mut Builder, common: &Common<'_>, components: Vec<Component>) {
         let prerequisites = components.iter().flat_map(|component| &component.prerequisites);
-        let (objects, order) = components::ordered(prerequisites.chain(&common.user_objects).cloned().collect());
+        let (objects, order) =
+            components::ordered(common.spec, prerequisites.chain(&common.user_objects).cloned().collect());
         let needs_images: Vec<bool> = objects.iter().map(|object| common.images.are_needed_by(object)).collect();
         let added: Vec<Added> = objects.into_iter().map(|object| self.add_object(builder, object)).collect();
         order.into_iter().for_each(|(later, earlier)| builder.needs(added[later], added[earlier]));

@@ -63,6 +63,8 @@ use crate::{
     spec::{NetworkMode, Node, Spec},
 };
 
+pub use self::components::rendered_images;
+
 /// Whether a server of the cluster has this name in its certificate, so that no node may have it.
 pub(crate) fn is_server_name(spec: &Spec, name: &str) -> bool {
     ["localhost", RELAY_NAME].contains(&name) || pki::apiserver_names(spec).contains(&pki::dns(name))

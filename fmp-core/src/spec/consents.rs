@@ -56,6 +56,10 @@ const CONSENTS: &[Word] = &[
                 plan says the name",
     },
     Word { word: "outage NODE", about: "what only this node provides is unavailable for a while" },
+    Word {
+        word: "replace KIND/NAMESPACE/NAME",
+        about: "an API object is deleted and created again, because the API can't change one of its fields",
+    },
 ];
 
 /// Reports unknown consents, and consents whose subject does not exist. `nodes` are the names of all nodes in the file.
@@ -70,10 +74,11 @@ fn problem(consent: &Spanned<String>, nodes: &[&str]) -> Option<Problem> {
         Some(Problem::new(Code::BadConsent, message, consent.span(), &suggest::label(suggestion)).help(help))
     };
     match word {
-        "delete" => {
+        "delete" | "replace" => {
             let is_object = subject.split('/').count() == 3 && !subject.starts_with('/') && !subject.ends_with('/');
-            let help = "write `delete KIND/NAMESPACE/NAME`, as the plan shows it: `delete Namespace//shop`";
-            if is_object { None } else { bad(format!("`{text}` names no object"), None, help.to_owned()) }
+            let example = if word == "delete" { "Namespace//shop" } else { "StatefulSet/shop/db" };
+            let help = format!("write `{word} KIND/NAMESPACE/NAME`, as the plan shows it: `{word} {example}`");
+            if is_object { None } else { bad(format!("`{text}` names no object"), None, help) }
         }
         "lose-changes" | "lose-etcd" => {
             let help = format!("write `{word} NAME`, with the name in the plan: `{word} 0123456789ab-1`");

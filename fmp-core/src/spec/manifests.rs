@@ -46,8 +46,8 @@ pub(super) const MANIFESTS: Table = Table {
             ),
             ("otherwise", Change::Free("objects are applied or deleted, as the files say")),
         ]),
-        about: "A folder, relative to that of this file. The name is yours to choose. Do not put Secrets there: \
-                plans show the content of these files.",
+        about: "A folder, relative to that of this file, with manifests, a kustomization or a Helm chart. The name is yours to \
+                choose; for a chart it is the name of the release. Secrets have to be encrypted with SOPS.",
     }],
 };
 

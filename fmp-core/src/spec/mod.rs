@@ -51,7 +51,6 @@ use std::{
 
 use toml::{Spanned, de::DeTable};
 
-pub(crate) use self::apiserver_values::{node_ports, reachable_name};
 pub use self::{
     api_entrance::{ApiEntrance, SharedAddress},
     apiserver::Apiserver,
@@ -72,11 +71,15 @@ pub use self::{
     storage::Storage,
     window::Window,
 };
+pub(crate) use self::{
+    apiserver_values::{node_ports, reachable_name},
+    suggest::closest,
+};
 use self::{file::Raw, problem::Sink};
 pub use crate::node::{MachineKind, Role};
 use crate::{
     Digest, KubeVersion, NodeName, applied,
-    manifest::Manifests,
+    manifest::{Manifests, Origins},
     platform::{Archive, Platform},
     profile::{Machines, Profile, Profiles},
     tree::Tree,
@@ -178,9 +181,14 @@ pub fn profile_path(text: &str) -> Option<String> {
 
 /// The paths of the folders with manifests that `text` names, in the order of the folders' names.
 pub fn manifest_paths(text: &str) -> Vec<String> {
+    manifest_folders(text).into_iter().map(|(_, path)| path).collect()
+}
+
+/// Like [`manifest_paths`], and returns the name of each folder before its path.
+pub fn manifest_folders(text: &str) -> Vec<(String, String)> {
     let (table, _) = DeTable::parse_recoverable(text);
-    let folders = table_at(&table, &["components", "manifests"]).into_iter().flat_map(|table| table.values());
-    folders.filter_map(|folder| folder.get_ref().as_str().map(str::to_owned)).collect()
+    let folders = table_at(&table, &["components", "manifests"]).into_iter().flatten();
+    folders.filter_map(|(name, path)| Some((name.get_ref().to_string(), path.get_ref().as_str()?.to_owned()))).collect()
 }
 
 /// The text that is found by following the keys in `path` through nested tables.
@@ -266,6 +274,8 @@ pub struct Spec {
     pub apps_entrance: AppsEntrance,
     /// The programs that run on the cluster as pods, and the user's own Kubernetes objects.
     pub components: Components,
+    /// Where the user's own objects are written.
+    pub origins: Origins,
     /// How FMP uses the disks of work nodes. If `None`, all data is on the nodes' root file systems.
     pub storage: Option<Storage>,
     /// Whether FMP or the user installs packages of the operating system.

@@ -1,7 +1,7 @@
 //! Finds the known word that is most similar to an unknown one, for messages such as "did you mean `address`?".
 
 /// The candidate that is most similar to `word`. `None` if more than a third of the letters differ in every candidate.
-pub(super) fn closest<'c>(word: &str, candidates: impl IntoIterator<Item = &'c str>) -> Option<&'c str> {
+pub(crate) fn closest<'c>(word: &str, candidates: impl IntoIterator<Item = &'c str>) -> Option<&'c str> {
     let bound = (word.chars().count() / 3).max(1);
     let plain = |text: &str| text.to_lowercase().replace('_', "-");
     let distance = |candidate: &'c str| (strsim::levenshtein(&plain(word), &plain(candidate)), candidate);

@@ -14,9 +14,9 @@ use async_trait::async_trait;
 use fmp_core::{
     Digest, NodeName,
     check::{TrialResults, Trials},
-    observed::{Fact, Machine, Observation, Observed},
+    observed::{DryRun, Fact, Machine, Observation, Observed},
     paths::{ENCRYPTION_KEYS, start_record, unit::APISERVER},
-    resource::{Check, Filesystem, Holding, KeyKind, VirtualMachine},
+    resource::{Check, Filesystem, Holding, KeyKind, Object, VirtualMachine},
 };
 use fmp_plan::{Step, step::Subject};
 use serde::{Deserialize, Serialize};
@@ -56,6 +56,12 @@ pub trait Provider: Send + Sync {
     /// Like [`observe`](Self::observe), and also returns the details that the provider knows. By default there are none.
     fn observe_in_detail<'a>(&'a self, cx: &'a Context, ask: &'a Questions) -> Task<'a, Observation> {
         Box::pin(async { self.observe(cx, ask).await.into() })
+    }
+
+    /// Asks the API of `main` whether it would accept these objects, and changes nothing. Returns the results by the keys of the
+    /// objects. By default nothing is tried.
+    fn dry_run<'a>(&'a self, _main: &'a NodeName, _objects: &'a [Object]) -> Task<'a, BTreeMap<String, DryRun>> {
+        Box::pin(async { BTreeMap::new() })
     }
 
     /// Checks that the host is in the state that the step expects, and makes the change, both in one command.

@@ -9,13 +9,12 @@ mod earlier;
 mod encryption;
 mod etcd;
 mod extensions;
-mod fields;
 mod file;
 mod image;
 mod machine;
+mod node_object;
 mod objects;
 mod package;
-mod quantity;
 mod system;
 mod trust;
 mod trusted;
@@ -24,13 +23,13 @@ mod unwanted;
 mod view;
 mod volume;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fmp_core::{
     NodeName,
     graph::{Desired, Handle},
     manifest::Unread,
-    observed::Observed,
+    observed::{DryRun, Observed},
     resource::{Capability, Resource, Scope, Text},
     role::paths::{
         key,
@@ -43,14 +42,15 @@ pub(crate) use certificate::{DAY_S, authority_expiry_notes, binding_before};
 pub(crate) use earlier::note_about_earlier_values;
 use etcd::removal_obstacle;
 pub(crate) use etcd::{Joining, member_facts, notes::ETCD_NOTE};
+pub(crate) use node_object::release_waiting_nodes;
 use objects::known_api;
-pub(crate) use objects::release_waiting_nodes;
+pub(crate) use objects::pending_manifest;
 pub(crate) use package::Installing;
 pub(crate) use system::updates_and_reboots;
 use trust::was_read;
 pub(crate) use trust::{Holders, TrustMap};
 pub(crate) use unit::takes_up;
-pub(crate) use unwanted::{DROPPED_KEYS, goes_after, notes_about_unnamed, unnamed_members, unnamed_nodes};
+pub(crate) use unwanted::{DROPPED_KEYS, notes_about_unnamed, order_of_deletions, unnamed_members, unnamed_nodes};
 pub(crate) use view::{HostView, NOT_ASKED};
 
 use crate::{
@@ -139,7 +139,7 @@ pub(crate) struct Sides<'a> {
     pub(crate) release: &'a Release,
 }
 
-/// What the planner knows about the bundle and the route, besides the wanted resources.
+/// What the planner knows about the bundle, the route and the API, besides the wanted resources.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Release {
     pub(crate) etcd: safety::EtcdReleases,
@@ -147,6 +147,8 @@ pub(crate) struct Release {
     pub(crate) has_containerd_2: bool,
     /// Whether further hops of an upgrade follow this plan.
     pub(crate) has_later_hops: bool,
+    /// What the API says about manifests, by the key of the object.
+    pub(crate) dry_runs: BTreeMap<String, DryRun>,
 }
 
 impl From<Work> for Delta {
@@ -261,7 +263,7 @@ pub(crate) fn differences(sides: Sides<'_>) -> Vec<Delta> {
         });
     }
     compare_units(sides, &mut deltas);
-    objects::uncordon_forgotten_nodes(sides, &mut deltas);
+    node_object::uncordon_forgotten_nodes(sides, &mut deltas);
     deltas
 }
 
@@ -274,7 +276,7 @@ pub(crate) fn extras(
     unread: &Unread,
 ) -> (Vec<Extra>, Vec<Note>) {
     let flanneld = waiting_flanneld(sides.desired, deltas, changing);
-    let (mut extras, notes) = unwanted::unwanted_extras(sides, unread, flanneld);
+    let (mut extras, notes) = unwanted::unwanted_extras(sides, deltas, unread, flanneld);
     extras.extend(etcd::notes::missing_notes(sides, deltas, changing));
     extras.extend(unwanted::dropped_keys(sides, changing));
     extras.extend(encryption::secrets_of_other_keys(sides, deltas, changing));
@@ -295,7 +297,7 @@ fn waiting_flanneld(desired: &Desired, deltas: &[Delta], changing: &[Handle]) ->
 
 fn cluster_resource_delta(sides: Sides<'_>, resource: &Resource) -> Delta {
     match resource {
-        Resource::Object(object) => objects::object_delta(sides.observed, object),
+        Resource::Object(object) => objects::object_delta(sides, object),
         Resource::Machine
         | Resource::Artifact(_)
         | Resource::File(_)
@@ -306,7 +308,7 @@ fn cluster_resource_delta(sides: Sides<'_>, resource: &Resource) -> Delta {
         | Resource::Image(_)
         | Resource::NodeObject(_)
         | Resource::Volume(_)
-        | Resource::Package(_) => Delta::blocked("whoever made the graph says on which node it belongs"),
+        | Resource::Package(_) => Delta::blocked("a bug in FMP is mended: this resource has no node"),
     }
 }
 
@@ -327,8 +329,8 @@ fn node_resource_delta(sides: Sides<'_>, host: &HostView<'_>, resource: &Resourc
         Resource::NodeObject(_) if machine::is_refused(sides, host) => {
             Delta::blocked(format!("{}/{} is settled", host.name, key::MACHINE))
         }
-        Resource::NodeObject(object) => objects::node_delta(sides.observed, host.name, object),
-        Resource::Object(object) => objects::object_delta(sides.observed, object),
+        Resource::NodeObject(object) => node_object::node_delta(sides.observed, host.name, object),
+        Resource::Object(object) => objects::object_delta(sides, object),
         Resource::Volume(wanted) => volume::delta(sides, host, wanted),
         Resource::Package(wanted) => package::delta(sides, host, wanted),
     }
@@ -359,7 +361,7 @@ fn changed_inputs<'a>(sides: Sides<'a>, name: &NodeName, unit: Handle, deltas: &
         let seen = sides.observed.api.known().and_then(|api| api.nodes.get(name.as_str()));
         let kubelet = sides.observed.host(name).and_then(|host| host.units.get(KUBELET)?.known());
         let is_running = kubelet.is_some_and(|kubelet| !kubelet.is_down());
-        is_running && seen.is_some_and(objects::is_unregistered) && !has_alarm()
+        is_running && seen.is_some_and(node_object::is_unregistered) && !has_alarm()
     };
     let changes = |handle: &&Handle| match (desired.resource(**handle), deltas[handle.index()].work()) {
         (Resource::NodeObject(_), Some(work)) if work.verb == Verb::Create => true,

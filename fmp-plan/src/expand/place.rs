@@ -85,13 +85,12 @@ fn node_files(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle]) -> BTreeS
     read_by_node.difference(&read_by_cluster).copied().filter(is_written_separately).collect()
 }
 
-/// Makes the step of a resource that belongs to no host: one request to the API.
+/// Makes the steps of a resource that belongs to no host. Each is one request to the API.
 fn add_cluster_step(drafts: &mut Drafts, id: &str, work: &Work) -> Option<(Slot, Slot)> {
     match &work.task {
         Task::One(action) => Some(single_step(drafts.add(id, None, action.clone(), work))),
-        Task::Chain(_) | Task::Unit { .. } | Task::Write(_) | Task::Trust(_) | Task::Issue(_) | Task::Install(_) => {
-            None
-        }
+        Task::Chain(links) => Some(chain(drafts, id, None, links, work)),
+        Task::Unit { .. } | Task::Write(_) | Task::Trust(_) | Task::Issue(_) | Task::Install(_) => None,
     }
 }
 
@@ -99,7 +98,7 @@ fn add_cluster_step(drafts: &mut Drafts, id: &str, work: &Work) -> Option<(Slot,
 pub(super) fn add_extra_steps(drafts: &mut Drafts, extra: &Extra) {
     let Some(work) = extra.delta.work() else { return };
     match (&work.task, &extra.node) {
-        (Task::Chain(links), Some(node)) => _ = chain(drafts, &extra.id, node, links, work),
+        (Task::Chain(links), Some(node)) => _ = chain(drafts, &extra.id, Some(node), links, work),
         (Task::One(action), node) => _ = drafts.add(&extra.id, node.as_ref(), action.clone(), work),
         _ => {}
     }
@@ -119,7 +118,7 @@ fn add_node_steps(
             drafts.step_mut(slot).watch = check_after_action(node, action);
             single_step(slot)
         }
-        Task::Chain(links) => chain(drafts, &id(), node, links, work),
+        Task::Chain(links) => chain(drafts, &id(), Some(node), links, work),
         Task::Unit { action, remove, pods } => {
             add_file_removals(drafts, node, remove);
             let add_unit_step = |drafts: &mut Drafts| {
@@ -147,13 +146,13 @@ const fn single_step(slot: Slot) -> (Slot, Slot) {
 fn chain(
     drafts: &mut Drafts,
     id: &str,
-    node: &NodeName,
+    node: Option<&NodeName>,
     links: &[(&'static str, Action)],
     work: &Work,
 ) -> (Slot, Slot) {
     let mut link = |(name, action): &(&'static str, Action)| {
-        let slot = drafts.add(&format!("{id}/{name}"), Some(node), action.clone(), work);
-        drafts.step_mut(slot).watch = check_after_action(node, action);
+        let slot = drafts.add(&format!("{id}/{name}"), node, action.clone(), work);
+        drafts.step_mut(slot).watch = node.and_then(|node| check_after_action(node, action));
         slot
     };
     let slots: Vec<Slot> = links.iter().map(&mut link).collect();

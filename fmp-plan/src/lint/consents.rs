@@ -49,6 +49,10 @@ fn consent_of_step(plan: &Plan, step: &Step) -> Option<String> {
         Action::DrainNode { node, evict: Evict::All } => {
             (!plan.consents.contains("evict *")).then(|| format!("evict {node}"))
         }
+        // Whether a Job has ended is not in the plan.
+        Action::DeleteObject { key, .. } if step.replaces_object() => {
+            (!key.starts_with("Job/")).then(|| format!("replace {key}"))
+        }
         Action::DeleteObject { key, .. } if may_delete_data(key) => Some(format!("delete {key}")),
         Action::DeleteObject { key, .. } => {
             let component = COMPONENTS.iter().find(|(object, _)| object == key);

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use fmp_core::{
     KubeVersion, NodeName,
+    manifest::is_workload,
     paths::{STORE, kubernetes_version},
     resource::Capability,
 };
@@ -50,7 +51,15 @@ fn changes(plan: &Plan) -> Vec<String> {
     }
     let versions = new_versions(plan);
     let restarts = Vec::from_iter(restarts(plan).filter(|_| versions.is_empty()));
-    let mut lines = [versions, membership(plan), maintenance(plan), keys(plan), restarts].concat();
+    let mut lines = [
+        versions,
+        membership(plan),
+        maintenance(plan),
+        keys(plan),
+        removed_components(plan).map(|(name, _)| format!("{name} is removed")).collect(),
+        restarts,
+    ]
+    .concat();
     if lines.is_empty() && !hosts.is_empty() {
         lines.push(format!("changes on {}", listed_nodes(&hosts)));
     }
@@ -66,8 +75,26 @@ fn nodes_with(plan: &Plan, is_meant: impl Fn(&Action) -> bool) -> BTreeSet<&Node
     plan.steps.iter().filter(|step| is_meant(&step.action)).filter_map(Step::node).collect()
 }
 
-fn loses_etcd(plan: &Plan) -> bool {
+/// The keys of the objects that the plan deletes, and whether it creates each of them again.
+fn deleted_objects(plan: &Plan) -> impl Iterator<Item = (&str, bool)> {
+    plan.steps.iter().filter_map(|step| match &step.action {
+        Action::DeleteObject { key, .. } => Some((key.as_str(), step.replaces_object())),
+        _ => None,
+    })
+}
+
+fn count_steps(plan: &Plan, is_meant: fn(&Action) -> bool) -> usize {
+    plan.steps.iter().filter(|step| is_meant(&step.action)).count()
+}
+
+pub(super) fn loses_etcd(plan: &Plan) -> bool {
     plan.consents.iter().any(|consent| consent.starts_with("lose-etcd "))
+}
+
+/// Whether nodes or members of etcd join a running cluster, and nothing is lost or stopped.
+pub(super) fn only_adds_to_nodes(plan: &Plan) -> bool {
+    let stops = count_steps(plan, |action| matches!(action, Action::StopUnits { .. } | Action::DeleteNode { .. })) > 0;
+    !is_installation(plan) && !membership(plan).is_empty() && !stops && consequences(plan).is_empty()
 }
 
 /// Whether the plan starts all first members of etcd. A single one may also be late in a cluster that runs.
@@ -147,7 +174,7 @@ fn membership(plan: &Plan) -> Vec<String> {
         (leaving, "leaves the cluster", "leave the cluster"),
         (learners, "becomes a new member of etcd", "become new members of etcd"),
     ]);
-    let removed = plan.steps.iter().filter(|step| matches!(step.action, Action::RemoveEtcdMember { .. })).count();
+    let removed = count_steps(plan, |action| matches!(action, Action::RemoveEtcdMember { .. }));
     let removed = (removed > 0).then(|| format!("remove {} from etcd", counted(removed, "member")));
     empty_etcd.into_iter().chain(nodes).chain(removed).collect()
 }
@@ -192,12 +219,48 @@ fn restarts(plan: &Plan) -> Option<String> {
 }
 
 fn changes_of_objects(plan: &Plan) -> Option<String> {
-    let count = |is_meant: fn(&Action) -> bool| plan.steps.iter().filter(|step| is_meant(&step.action)).count();
-    let deleted = count(|action| matches!(action, Action::DeleteObject { .. }));
-    let applied = count(|action| matches!(action, Action::ApplyObject { .. }));
-    let parts = [("delete", deleted), ("apply", applied)].into_iter().filter(|(_, count)| *count > 0);
+    let replaced = deleted_objects(plan).filter(|(_, is_replaced)| *is_replaced).count();
+    let deleted = deleted_objects(plan).count() - replaced;
+    let applied = count_steps(plan, |action| matches!(action, Action::ApplyObject { .. })).saturating_sub(replaced);
+    let parts =
+        [("delete", deleted), ("replace", replaced), ("apply", applied)].into_iter().filter(|(_, count)| *count > 0);
     let parts: Vec<String> = parts.map(|(verb, count)| format!("{verb} {}", counted(count, "object"))).collect();
     (!parts.is_empty()).then(|| format!("{} of the API", parts.join(" and ")))
+}
+
+/// The workloads of FMP's components, each with the component's name and with what users lose without it.
+const COMPONENTS: [(&str, &str, &str); 5] = [
+    ("DaemonSet/kube-system/traefik", "Traefik", "Ingresses no longer answer"),
+    ("Deployment/kube-system/coredns", "CoreDNS", "pods can't resolve names any more"),
+    ("Deployment/kube-system/local-path-provisioner", "local-path-provisioner", "new claims get no volume"),
+    ("Deployment/kube-system/metallb-controller", "MetalLB", "new Services of type LoadBalancer get no address"),
+    (
+        "Deployment/kube-system/metrics-server",
+        "metrics-server",
+        "autoscalers and `kubectl top` get no metrics any more",
+    ),
+];
+
+fn removed_components(plan: &Plan) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let removed =
+        COMPONENTS.into_iter().filter(|(key, ..)| deleted_objects(plan).any(|deleted| deleted == (key, false)));
+    removed.map(|(_, name, loss)| (name, loss))
+}
+
+/// Says what stops because the plan removes a component, or deletes or replaces a workload of the user.
+pub(super) fn outage_of_objects(plan: &Plan) -> Option<String> {
+    let is_component = |key: &str| COMPONENTS.iter().any(|(own, ..)| *own == key);
+    // A Job that is replaced has ended, or is a hook.
+    let has_pods = |key: &str| key.split('/').next().is_some_and(|kind| is_workload(kind) && kind != "Job");
+    let stopped: Vec<&str> =
+        deleted_objects(plan).map(|(key, _)| key).filter(|key| has_pods(key) && !is_component(key)).collect();
+    let pods = match stopped[..] {
+        [] => None,
+        [only] => Some(format!("all pods of {only} stop")),
+        _ => Some(format!("all pods of {} workloads stop", stopped.len())),
+    };
+    let losses: Vec<String> = removed_components(plan).map(|(_, loss)| loss.to_owned()).chain(pods).collect();
+    (!losses.is_empty()).then(|| losses.join("; "))
 }
 
 /// Says on which nodes pods are evicted, and on how many at a time.
@@ -213,7 +276,7 @@ pub(super) fn evictions(plan: &Plan) -> Option<String> {
 }
 
 /// The mains whose apiserver stops although no other one answers.
-fn mains_with_outage(plan: &Plan) -> BTreeSet<&NodeName> {
+pub(super) fn mains_with_outage(plan: &Plan) -> BTreeSet<&NodeName> {
     let stopped = plan.steps.iter().flat_map(|step| &step.disrupts).filter_map(|capability| match capability {
         Capability::Apiserver(node) => Some(node),
         _ => None,
@@ -226,13 +289,14 @@ fn consequences(plan: &Plan) -> Vec<String> {
     let on = |nodes: BTreeSet<&NodeName>| (!nodes.is_empty()).then(|| listed_nodes(&nodes));
     let survivor = on(nodes_with(plan, |action| matches!(action, Action::ContinueEtcd { .. })));
     let emptied = on(nodes_with(plan, |action| matches!(action, Action::DrainNode { evict: Evict::All, .. })));
-    let deleted = plan.steps.iter().filter(|step| matches!(step.action, Action::DeleteObject { .. })).count();
+    let deleted = deleted_objects(plan).filter(|(_, is_replaced)| !is_replaced).count();
     let objects = || (deleted > 0).then(|| format!("{} of the API", counted(deleted, "object")));
     let deleted = deletion_counts(plan).or_else(objects);
     [
         loses_etcd(plan).then(|| "all objects of the API are lost".to_owned()),
         survivor.map(|main| format!("the API loses all changes that have not reached {main}")),
         deleted.map(|counts| format!("the plan deletes {counts}")),
+        outage_of_objects(plan),
         emptied.map(|nodes| format!("pods without a controller and data in emptyDir are lost on {nodes}")),
         on(mains_with_outage(plan)).map(|mains| format!("there is no API while the apiserver on {mains} restarts")),
         evictions(plan),
@@ -277,6 +341,7 @@ mod tests {
         let mut lab = Lab::settled(3, 1);
         lab.wipe(2);
         assert_eq!(happenings(&lab.plan()), ["main-2 becomes a new member of etcd", "remove 1 member from etcd"]);
+        assert!(only_adds_to_nodes(&lab.plan()) && !only_adds_to_nodes(&Lab::bare(3, 1).plan()));
     }
 
     #[test]

@@ -9,25 +9,35 @@ use super::{
     line::write_line,
     summary::{self, TextContext},
     text::{plain_counts, step_groups},
+    timeline::{self, Timeline},
     words::Words,
 };
 use crate::{Plan, plan::FORMATS};
 
 /// Returns the whole plan as Markdown, in the words of the newest format.
 pub fn markdown(plan: &Plan, context: &TextContext) -> String {
+    markdown_with_timeline(plan, context, &Timeline::new())
+}
+
+/// Like [`markdown`], with a chart of the steps in `timeline`.
+pub fn markdown_with_timeline(plan: &Plan, context: &TextContext, timeline: &Timeline) -> String {
+    let words = Words::of(*FORMATS.end());
     let mut out = String::new();
     _ = writeln!(out, "### Plan: {}", plain_counts(plan));
     let mut facts = String::new();
     write_line(&mut facts, 0, format_args!("cluster {}", plan.cluster));
     summary::write(&mut facts, plan, context);
     write_block(&mut out, "text", &facts);
-    for (heading, lines) in step_groups(plan, Words::of(*FORMATS.end())) {
+    if let Some(chart) = timeline::gantt(plan, timeline) {
+        write_block(&mut out, "mermaid", &chart);
+    }
+    for (heading, lines) in step_groups(plan, words) {
         let mut text = String::new();
         lines.iter().for_each(|line| write_line(&mut text, 0, format_args!("{line}")));
         write_folded(&mut out, &heading, "diff", &text);
     }
     let mut waiting = String::new();
-    super::waiting::write(&mut waiting, &plan.waiting);
+    super::waiting::write(&mut waiting, plan, words);
     plan.notes.iter().for_each(|note| write_line(&mut waiting, 0, format_args!("note: {}: {}", note.about, note.what)));
     if !waiting.is_empty() {
         write_block(&mut out, "text", waiting.trim_start_matches('\n'));

@@ -14,14 +14,16 @@ mod stages;
 mod step;
 mod summary;
 mod text;
+mod timeline;
 mod waiting;
 mod words;
 mod written;
 
 pub use dot::dot;
 pub use headline::decision;
-pub use markdown::markdown;
+pub use markdown::{markdown, markdown_with_timeline};
 pub use step::step;
 pub use summary::{TextContext, Times, without_context};
 pub use text::{counts, format_of, text, text_in, text_uncounted, text_with};
+pub use timeline::Timeline;
 pub use written::{node_and_path, written_text};

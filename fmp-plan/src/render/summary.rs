@@ -1,17 +1,18 @@
 //! The beginning of a plan's text in format 2: what happens, which users are affected, how long it takes, and what the plan deletes
 //! and restarts.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fmp_core::{NodeName, resource::Capability};
 
 use super::{
     headline,
-    line::{listed_nodes, write_line},
+    line::{counted, listed_nodes, write_line},
 };
 use crate::{
     Action, Plan, Step,
     action::{Evict, UnitBefore},
+    plan::Reason,
 };
 
 /// The headings of the sections that do not come from the plan. [`without_context`] removes these sections.
@@ -49,9 +50,10 @@ pub(super) fn write(out: &mut String, plan: &Plan, context: &TextContext) {
     section("what happens", headline::happenings(plan));
     let restarted = restarted_units(plan);
     let mut affected = affected_users(plan);
-    if affected.is_empty() && !restarted.is_empty() {
+    if affected.is_empty() && (!restarted.is_empty() || headline::only_adds_to_nodes(plan)) {
         affected.push("nobody: pods keep running, and the API answers".to_owned());
     }
+    affected.extend(replaced_pods(plan));
     section("who notices", affected);
     section(TIMES, context.times.iter().flat_map(time_lines).collect());
     section("deletes", deleted_things(plan));
@@ -74,15 +76,20 @@ pub fn without_context(text: &str) -> String {
 
 /// Lines of the summary, in the order of the plan's steps. Each has the affected thing, its nodes, and the consequence.
 #[derive(Default)]
-struct Affected<'a>(Vec<(String, BTreeSet<&'a NodeName>, &'static str)>);
+struct Affected<'a> {
+    lines: Vec<(String, BTreeSet<&'a NodeName>, &'static str)>,
+    /// The position of each line, by its thing and its consequence.
+    places: BTreeMap<(String, &'static str), usize>,
+}
 
 impl<'a> Affected<'a> {
     fn add(&mut self, what: impl Into<String>, node: Option<&'a NodeName>, meaning: &'static str) {
         let what = what.into();
-        match self.0.iter_mut().find(|(known, _, known_meaning)| (&**known, *known_meaning) == (&*what, meaning)) {
-            Some((_, nodes, _)) => nodes.extend(node),
-            None => self.0.push((what, node.into_iter().collect(), meaning)),
+        let at = *self.places.entry((what.clone(), meaning)).or_insert(self.lines.len());
+        if at == self.lines.len() {
+            self.lines.push((what, BTreeSet::new(), meaning));
         }
+        self.lines[at].1.extend(node);
     }
 
     fn lines(self) -> Vec<String> {
@@ -90,14 +97,14 @@ impl<'a> Affected<'a> {
             let place = if nodes.is_empty() { String::new() } else { format!(" on {}", listed_nodes(&nodes)) };
             format!("{what}{place}{meaning}")
         };
-        self.0.into_iter().map(line).collect()
+        self.lines.into_iter().map(line).collect()
     }
 }
 
 /// Lists the things that the plan deletes and that users may still need.
 fn deleted_things(plan: &Plan) -> Vec<String> {
     let mut deleted = Affected::default();
-    if plan.consents.iter().any(|consent| consent.starts_with("lose-etcd ")) {
+    if headline::loses_etcd(plan) {
         deleted.add("all objects of the API", None, "");
     }
     if plan.steps.iter().any(|step| matches!(step.action, Action::ContinueEtcd { .. })) {
@@ -105,7 +112,7 @@ fn deleted_things(plan: &Plan) -> Vec<String> {
     }
     for step in &plan.steps {
         match &step.action {
-            Action::DeleteObject { key, .. } => deleted.add(object_name(key), None, ""),
+            Action::DeleteObject { key, .. } if !step.replaces_object() => deleted.add(object_name(key), None, ""),
             Action::DeleteNode { node } => deleted.add(format!("node {node}"), None, ""),
             Action::DrainNode { node, evict: Evict::All } => {
                 deleted.add(
@@ -149,19 +156,29 @@ fn restarted_units(plan: &Plan) -> Vec<String> {
 /// Lists the users that the plan affects while it runs. etcd's voters are not listed, since users notice nothing as long as there
 /// is a quorum.
 fn affected_users(plan: &Plan) -> Vec<String> {
-    let mut affected = Affected::default();
+    let (mut affected, with_outage) = (Affected::default(), headline::mains_with_outage(plan));
     for step in &plan.steps {
         for capability in &step.disrupts {
             let Capability::Apiserver(node) = capability else { continue };
-            let is_only_one = plan.consents.contains(&format!("outage {node}"));
-            let meaning = if is_only_one { ": no API until it is back" } else { ": they reconnect" };
+            let meaning = if with_outage.contains(node) { ": no API until it is back" } else { ": they reconnect" };
             affected.add("clients of the apiserver", Some(node), meaning);
         }
         if takes_shared_address(step) {
             affected.add("clients of a shared address", step.node(), ": their connections may break once");
         }
     }
-    headline::evictions(plan).into_iter().chain(affected.lines()).collect()
+    headline::outage_of_objects(plan).into_iter().chain(headline::evictions(plan)).chain(affected.lines()).collect()
+}
+
+/// Says for how many workloads the template of their pods changes.
+fn replaced_pods(plan: &Plan) -> Option<String> {
+    let is_of_template =
+        |reason: &Reason| matches!(reason, Reason::Field { path, .. } if path.starts_with("spec.template"));
+    let rolls =
+        |id: &str| ["DaemonSet", "Deployment", "StatefulSet"].iter().any(|kind| id.split('/').nth(2) == Some(kind));
+    let count =
+        plan.changes.iter().filter(|change| rolls(&change.id) && change.reasons.iter().any(is_of_template)).count();
+    (count > 0).then(|| format!("pods of {} are replaced", counted(count, "workload")))
 }
 
 /// Whether the step interrupts the unit that holds addresses which several nodes share.

@@ -44,15 +44,17 @@ fn whole_text(plan: &Plan, words: &Words, context: &TextContext) -> String {
 
 /// Like [`counts`], with `1 step` where format 1 says `1 steps`.
 pub(super) fn plain_counts(plan: &Plan) -> String {
-    let (changes, steps) = (plan.changes.len(), plan.steps.len());
-    let reworded = format!("{}, {},", counted(changes, "change"), counted(steps, "step"));
-    counts(plan).replacen(&format!("{changes} changes, {steps} steps,"), &reworded, 1)
+    with_deletions(plan, numbers(plan, counted))
 }
 
 /// Returns the last line of a plan's text: the numbers of changes, steps and waiting changes, and of deleted workloads.
 pub fn counts(plan: &Plan) -> String {
+    with_deletions(plan, counts_without_deletions(plan))
+}
+
+fn with_deletions(plan: &Plan, numbers: String) -> String {
     let deleted = deletion_counts(plan).map(|deleted| format!("; deletes {deleted}"));
-    counts_without_deletions(plan) + &deleted.unwrap_or_default()
+    numbers + &deleted.unwrap_or_default()
 }
 
 /// Returns the plan as text in format 1, without the number of deleted workloads. Texts that users committed with earlier
@@ -76,7 +78,7 @@ fn text_without_counts(plan: &Plan, words: &Words, context: &TextContext) -> Str
         write_basis(&mut out, plan);
     }
     write_steps(&mut out, plan, words);
-    super::waiting::write(&mut out, &plan.waiting);
+    super::waiting::write(&mut out, plan, words);
     for note in &plan.notes {
         write_line(&mut out, 0, format_args!("note: {}: {}", note.about, note.what));
     }
@@ -184,6 +186,7 @@ fn step_of_resource(plan: &Plan, resource: &str) -> String {
         "certificate" => "certificates",
         "package" => "packages",
         "trust" => "trust",
+        "object" => return format!("{resource}/apply"),
         SYSTEM if known(&format!("{resource}/update")) => "system/update",
         SYSTEM => "system/reboot",
         // Other resources, such as etcd's unit, belong to the last step of the chain for the etcd member. This chain also
@@ -211,6 +214,7 @@ fn step_lines((plan, words): (&Plan, &Words), step: &Step, changes: &[&Change], 
     let verb = match step.action {
         Action::UpdatePackages { .. } => Verb::Update,
         Action::Reboot { .. } => Verb::Restart,
+        Action::DeleteObject { .. } => Verb::Remove,
         _ => changes.iter().map(|change| change.verb).max().unwrap_or(Verb::Create),
     };
     let mut lines = vec![format!("{} {own}: {}", words::sign(verb), (words.action)(&step.action))];
@@ -235,7 +239,9 @@ fn change_lines(step: &Step, change: &Change, words: &Words) -> Vec<String> {
     let own = change.id.split_once('/').map_or(change.id.as_str(), |(_, own)| own);
     let mut lines = Vec::new();
     let gathered = matches!(step.action, Action::WriteFiles { .. });
-    if step.id.as_str() != change.id && own != SYSTEM && (gathered || !change.reasons.is_empty()) {
+    let is_named_by_step =
+        step.id.as_str() == change.id || own == SYSTEM || matches!(step.action, Action::ApplyObject { .. });
+    if !is_named_by_step && (gathered || !change.reasons.is_empty()) {
         lines.push(format!("  {} {own}", words::sign(change.verb)));
     }
     let depth = if lines.is_empty() { "  " } else { "    " };
@@ -288,10 +294,19 @@ fn with_node_placeholder(text: &str, node: &NodeName) -> String {
 }
 
 fn counts_without_deletions(plan: &Plan) -> String {
+    numbers(plan, |number, noun| format!("{number} {noun}s"))
+}
+
+fn numbers(plan: &Plan, counted: fn(usize, &str) -> String) -> String {
     match plan.standing() {
         Standing::InSync => "in sync: nothing to do".to_owned(),
         Standing::Steps | Standing::Blocked => {
-            format!("{} changes, {} steps, {} waiting", plan.changes.len(), plan.steps.len(), plan.waiting.len())
+            format!(
+                "{}, {}, {} waiting",
+                counted(plan.changes.len(), "change"),
+                counted(plan.steps.len(), "step"),
+                plan.waiting.len()
+            )
         }
     }
 }
@@ -299,7 +314,7 @@ fn counts_without_deletions(plan: &Plan) -> String {
 /// Returns the number of workloads and namespaces that the plan deletes, if any.
 pub(super) fn deletion_counts(plan: &Plan) -> Option<String> {
     let kinds = plan.steps.iter().filter_map(|step| match &step.action {
-        Action::DeleteObject { key, .. } => key.split('/').next(),
+        Action::DeleteObject { key, .. } if !step.replaces_object() => key.split('/').next(),
         _ => None,
     });
     let (spaces, others): (Vec<&str>, Vec<&str>) = kinds.partition(|kind| *kind == "Namespace");

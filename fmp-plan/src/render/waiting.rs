@@ -2,17 +2,19 @@
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
-use super::line::write_line;
-use crate::plan::Waiting;
+use super::{line::write_line, words::Words};
+use crate::{Action, Plan, plan::Waiting};
 
 /// Writes the waiting changes. A change that waits alone gets one line. Changes that wait for the same condition are listed
 /// below this condition, and the same resource of several nodes shares a line.
-pub(super) fn write(out: &mut String, waiting: &[Waiting]) {
+pub(super) fn write(out: &mut String, Plan { waiting, steps, .. }: &Plan, words: &Words) {
     if waiting.is_empty() {
         return;
     }
     write_line(out, 0, format_args!("\nwaiting"));
-    for (until, items) in grouped_by_condition(waiting) {
+    let uncordons = steps.iter().any(|step| matches!(step.action, Action::UncordonNode { .. }));
+    let reworded = |item: &Waiting| Waiting { until: (words.condition)(&item.until, uncordons), ..item.clone() };
+    for (until, items) in grouped_by_condition(&waiting.iter().map(reworded).collect::<Vec<_>>()) {
         if let [item] = items[..] {
             write_line(out, 1, format_args!("{item} waits until {until}"));
         } else {
@@ -25,11 +27,13 @@ pub(super) fn write(out: &mut String, waiting: &[Waiting]) {
 /// Groups waiting changes by their condition, in the order of their first appearance.
 fn grouped_by_condition(waiting: &[Waiting]) -> Vec<(&str, Vec<&str>)> {
     let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
+    let mut places: BTreeMap<&str, usize> = BTreeMap::new();
     for item in waiting {
-        match groups.iter_mut().find(|(until, _)| *until == item.until) {
-            Some((_, items)) => items.push(&item.what),
-            None => groups.push((&item.until, vec![&item.what])),
+        let at = *places.entry(&item.until).or_insert(groups.len());
+        if at == groups.len() {
+            groups.push((&item.until, Vec::new()));
         }
+        groups[at].1.push(&item.what);
     }
     groups
 }
@@ -53,12 +57,19 @@ fn lines_by_resource(items: &[&str]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use fmp_core::resource::{CORDONED, DRAINED};
+
     use super::*;
+    use crate::testing::Lab;
 
     fn shown(items: &[(&str, &str)]) -> String {
         let item = |(what, until): &(&str, &str)| Waiting { what: (*what).into(), until: (*until).into(), node: None };
         let mut out = String::new();
-        write(&mut out, &items.iter().map(item).collect::<Vec<_>>());
+        write(
+            &mut out,
+            &Plan { waiting: items.iter().map(item).collect::<Vec<_>>(), ..Lab::settled(1, 0).plan() },
+            Words::of(1),
+        );
         out
     }
 
@@ -81,5 +92,17 @@ mod tests {
             "\nwaiting\n  until the API answers\n    cluster/object/Service/kube-system/kube-dns\n    \
              node-object of main-1 work-1\n  main-1 waits until it answers: off\n"
         );
+    }
+
+    #[test]
+    fn no_consent_is_offered_while_the_plan_finishes_the_cordoned_node() {
+        let mut lab = Lab::settled(1, 2);
+        lab.outdate("work-2", "kubelet.service");
+        let node = lab.api().nodes.get_mut("work-1").unwrap();
+        node.unschedulable = true;
+        node.labels.insert(CORDONED.to_owned(), DRAINED.to_owned());
+        let [first, second] = [1, 2].map(|format| crate::render::text_in(&lab.plan(), format));
+        assert!(first.contains("outage work-2"), "format 1 keeps its words: {first}");
+        assert!(!second.contains("outage") && second.contains("this follows in the same `fmp apply`"), "{second}");
     }
 }

@@ -22,6 +22,9 @@ pub(super) struct Words {
     pub(super) action: fn(&Action) -> String,
     pub(super) reason: fn(&Reason) -> String,
     pub(super) capability: fn(&Capability) -> String,
+    /// The condition for which a change waits, from its words in the plan. The second argument says whether the plan uncordons a
+    /// node.
+    pub(super) condition: fn(&str, bool) -> String,
     /// The words before the condition that ends a step.
     pub(super) until: &'static str,
 }
@@ -33,11 +36,13 @@ const FORMAT_1: Words = Words {
     action: format1::action,
     reason: plan::format1::reason,
     capability: format1::capability,
+    condition: |until, _| until.to_owned(),
     until: "until",
 };
 
 const FORMAT_2: Words = Words {
     format: 2,
+    condition,
     steps: "steps, in the order they run on each node",
     in_order: true,
     action,
@@ -45,6 +50,21 @@ const FORMAT_2: Words = Words {
     capability,
     until: "finished when",
 };
+
+fn condition(until: &str, uncordons: bool) -> String {
+    let without_consent = until.split_once(", or cluster.toml says `consent = [\"outage ").map(|(ground, _)| ground);
+    if let Some(ground) = without_consent
+        .filter(|ground| uncordons && ground.ends_with(" cordoned by fmp") && !ground.contains("not Ready"))
+    {
+        return format!("{ground}; this follows in the same `fmp apply`");
+    }
+    let earlier_value = until.strip_prefix("it says ").and_then(|rest| rest.split_once(" again"));
+    match (earlier_value, until.strip_prefix("it is ours: ")) {
+        (Some((value, rest)), _) => format!("it is set back to {value}{rest}"),
+        (None, Some(why)) => format!("the host is known to belong to this cluster: {why}"),
+        (None, None) => until.to_owned(),
+    }
+}
 
 impl Words {
     pub(super) const fn of(format: u32) -> &'static Self {

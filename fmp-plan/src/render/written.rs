@@ -10,7 +10,11 @@ pub fn written_text<'a>(plan: &'a Plan, resource: &str) -> Option<&'a str> {
         (Action::WriteFiles { files, .. }, Some((node, path))) if step.subject.node()?.as_str() == node => {
             files.iter().find(|file| *file.path == *path).map(|file| file.content)
         }
-        (Action::ApplyObject { manifest, .. }, None) if step.id.as_str() == resource => Some(*manifest),
+        (Action::ApplyObject { manifest, .. }, None)
+            if matches!(step.id.as_str().strip_prefix(resource), Some("" | "/apply")) =>
+        {
+            Some(*manifest)
+        }
         _ => None,
     })?;
     plan.texts.get(&content).map(|text| &**text)

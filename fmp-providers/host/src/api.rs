@@ -28,6 +28,9 @@ const OBJECTS_IN_ANSWER: u32 = 250;
 const METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
 const METADATA_OF_LIST: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
 
+/// The beginning of the API's message about an object that does not fit its schema. The status is 500, as in an outage.
+pub(crate) const WRONG_FORM: &str = "failed to create typed patch object";
+
 /// A connection to the API.
 pub(crate) struct Api {
     agent: Agent,
@@ -37,8 +40,9 @@ pub(crate) struct Api {
 /// An error of the API ([reference](https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/status/)).
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-struct Status {
-    message: String,
+pub(crate) struct Status {
+    pub(crate) code: u16,
+    pub(crate) message: String,
     details: Option<Details>,
 }
 
@@ -50,10 +54,16 @@ struct Details {
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-struct Cause {
-    reason: String,
-    message: String,
-    field: String,
+pub(crate) struct Cause {
+    pub(crate) reason: String,
+    pub(crate) message: String,
+    pub(crate) field: String,
+}
+
+impl Status {
+    pub(crate) fn causes(&self) -> &[Cause] {
+        self.details.as_ref().map_or(&[], |details| &details.causes)
+    }
 }
 
 impl Api {
@@ -130,12 +140,27 @@ impl Api {
 
     /// Sends a server-side apply.
     pub(crate) fn apply(&self, path: &str, object: &Value) -> Result<Value, Problem> {
+        let is_secret = object["kind"] == manifest::SECRET;
+        self.send_apply(path, object)?
+            .object()
+            .map_err(|problem| if is_secret { without_values(problem) } else { problem })
+    }
+
+    /// Sends a dry run of a server-side apply that takes over all fields. Returns the object as it would be, or the API's error.
+    pub(crate) fn try_apply(&self, path: &str, object: &Value) -> Result<Result<Value, Status>, Problem> {
+        let answer =
+            self.send_apply(&format!("{path}?dryRun=All&fieldManager=fmp&force=true&fieldValidation=Ignore"), object)?;
+        if answer.status < 300 {
+            return answer.object().map(Ok);
+        }
+        Ok(Err(Status { code: answer.status, ..serde_json::from_slice(&answer.body).unwrap_or_default() }))
+    }
+
+    fn send_apply(&self, path: &str, object: &Value) -> Result<ApiResponse, Problem> {
         let body = serde_json::to_vec(object).map_err(|error| Problem::new(ProblemKind::Input, error))?;
         let request = self.agent.patch(format!("{}{path}", self.server));
         // JSON is YAML too. There is no other content type for this request in Kubernetes before 1.32.
-        let answer = self.receive(request.header("content-type", "application/apply-patch+yaml").send(&body))?;
-        let is_secret = object["kind"] == manifest::SECRET;
-        answer.object().map_err(|problem| if is_secret { without_values(problem) } else { problem })
+        self.receive(request.header("content-type", "application/apply-patch+yaml").send(&body))
     }
 
     /// Makes the API store an object again, unchanged. The answer has only the metadata of the object.
@@ -219,6 +244,7 @@ fn problem(status: u16, body: &[u8]) -> Problem {
         409 => ProblemKind::Changed,
         404 => ProblemKind::NotFound,
         401 | 403 => ProblemKind::Denied,
+        500 if answer.message.starts_with(WRONG_FORM) => ProblemKind::Invalid,
         429 | 500.. => ProblemKind::Unavailable,
         _ => ProblemKind::Invalid,
     };

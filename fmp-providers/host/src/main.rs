@@ -12,8 +12,10 @@ mod arguments;
 mod backup;
 mod disk;
 mod draft;
+mod dry_run;
 mod encrypt;
 mod kubeconfig;
+mod place;
 mod read;
 mod relay;
 mod renew;
@@ -33,6 +35,10 @@ Does on a host of FMP what a shell can't do well. The answer is one line of JSON
 fmp-host apply --kubeconfig FILE [--server URL] [--manager NAME] [--take FIELD…] [--seconds N]
     Applies the JSON object on standard input by a server-side apply, as the manager NAME (fmp). Fields that other managers own
     are changed only if `--take` names them or a field around them. No request takes longer than N seconds (10).
+
+fmp-host dry-run --kubeconfig FILE [--server URL] [--seconds N]
+    Asks the API whether it would accept each object in the JSON list on standard input. Nothing is stored. The answer is a list of
+    verdicts, without the API's messages. Objects whose turn has not come after N seconds (60) are not tried.
 
 fmp-host disk [--begun SIGNATURE ID]
     Says whether a disk may be formatted. Standard input has what was found on it: lines with a word, a tab and a value. The disk
@@ -92,6 +98,7 @@ fn run(words: impl Iterator<Item = std::ffi::OsString>) -> Result<Exit, Problem>
     let (command, arguments) = Arguments::read(words)?;
     match command.as_deref() {
         Some("apply") => apply::run(arguments),
+        Some("dry-run") => dry_run::run(arguments),
         Some("disk") => disk::run(arguments),
         Some("unpack") => unpack::run(arguments),
         Some("serve") => relay::serve::run(arguments),

@@ -19,7 +19,8 @@ mod webhooks;
 mod workloads;
 
 pub(crate) use api::CLUSTER_ID;
-pub(crate) use objects::{DIGEST, MANAGED_BY};
+pub(crate) use fmp_core::manifest::DIGEST;
+pub(crate) use objects::MANAGED_BY;
 pub(crate) use stored::{STORED_SECRETS, beginning as beginning_of_secrets};
 
 use std::{collections::BTreeMap, fmt::Write as _};

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fmp_core::{
     host_program::read::Request,
-    manifest::{SECRET, SLICE, is_foreign, list_path, word},
-    observed::{Fact, FieldsSeen, ObjectSeen},
+    manifest::{DIGEST, ENDPOINTS, SECRET, SLICE, is_foreign, list_path, word},
+    observed::{Fact, FieldsSeen, ObjectSeen, THROUGH_SCALE},
     role::paths::{INVENTORY, inventory},
     tree::Tree,
 };
@@ -18,9 +18,6 @@ use crate::transport::quote;
 
 /// The label of every object that FMP applies.
 pub(crate) const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
-
-/// The annotation with the digest of the applied manifest.
-pub(crate) const DIGEST: &str = "fmp.io/digest";
 
 /// The section of the main's answer with Secrets. The main hides the content of Secrets before it answers.
 const SECRETS: &str = "secrets";
@@ -119,9 +116,9 @@ fn seen(object: Tree) -> Option<(String, Fact<ObjectSeen>)> {
     let (kind, name) = (word(text(&["apiVersion"]), text(&["kind"])), text(&["metadata", "name"]));
     let key = format!("{kind}/{}/{name}", text(&["metadata", "namespace"]));
     let digest = text(&["metadata", "annotations", DIGEST]).to_owned();
-    // The API copies the labels of a Service to its EndpointSlices, so an EndpointSlice may have FMP's label although FMP did not
-    // apply it.
-    if name.is_empty() || kind == SLICE && digest.is_empty() {
+    // Kubernetes copies the labels of a Service to its Endpoints and EndpointSlices, and the annotations of Endpoints to theirs.
+    let managers = object.at(["metadata", "managedFields"]).and_then(Tree::list).unwrap_or_default();
+    if name.is_empty() || [ENDPOINTS, SLICE].contains(&&*kind) && !managers.iter().any(is_owned_by_fmp) {
         return None;
     }
     if digest.is_empty() {
@@ -153,13 +150,8 @@ fn fields_as_set(entry: &Tree) -> Tree {
 fn fields(mut object: Tree) -> FieldsSeen {
     let managers = object.at(["metadata", "managedFields"]).and_then(Tree::list).unwrap_or_default();
     let owned = owned(managers);
-    let writes = |entry: &&Tree| {
-        let fields = fields_as_set(entry);
-        let parts = fields.map().into_iter().flat_map(BTreeMap::keys);
-        !is_owned_by_fmp(entry) && parts.into_iter().any(|part| !["f:metadata", "f:status"].contains(&part.as_str()))
-    };
-    let others: BTreeSet<String> =
-        managers.iter().filter(writes).map(|entry| text(entry, "manager").to_owned()).collect();
+    let is_aggregated = object.get("aggregationRule").is_some();
+    let others = managers.iter().filter_map(|entry| other_writer(entry, is_aggregated)).collect();
     if let Tree::Map(parts) = &mut object {
         parts.remove("status");
         if let Some(Tree::Map(metadata)) = parts.get_mut("metadata") {
@@ -167,6 +159,26 @@ fn fields(mut object: Tree) -> FieldsSeen {
         }
     }
     FieldsSeen { live: object, owned, others }
+}
+
+/// The name of a manager other than FMP, as [`FieldsSeen::others`] has it. `entry` is the manager's entry in `managedFields`.
+fn other_writer(entry: &Tree, is_aggregated: bool) -> Option<String> {
+    let name = text(entry, "manager");
+    if text(entry, "subresource") == "scale" && !name.starts_with("kubectl") {
+        return Some(format!("{name}{THROUGH_SCALE}"));
+    }
+    let counts = |part: &str| !(["f:metadata", "f:status"].contains(&part) || is_aggregated && part == "f:rules");
+    let mut parts = entry.get("fieldsV1").and_then(Tree::map).into_iter().flatten();
+    (!is_owned_by_fmp(entry) && parts.any(|(part, below)| counts(part) && has_more_than_authority(part, below)))
+        .then(|| name.to_owned())
+}
+
+/// Whether a set of owned fields has any other field than `caBundle`. An injector that uses server-side apply also owns the name of
+/// each webhook.
+fn has_more_than_authority(field: &str, below: &Tree) -> bool {
+    let Some(fields) = below.map().filter(|fields| !fields.is_empty()) else { return field != "f:caBundle" };
+    let names_webhook = |part: &str| fields.contains_key("f:clientConfig") && [".", "f:name"].contains(&part);
+    fields.iter().any(|(part, below)| !names_webhook(part) && has_more_than_authority(part, below))
 }
 
 #[cfg(test)]
@@ -190,6 +202,21 @@ mod tests {
         assert_eq!(fields.others, ["kubectl-edit".to_owned()].into());
         let live = fields.live.line();
         assert!(live.contains("\"paused\":true") && !live.contains("status") && !live.contains("uid"), "{live}");
+    }
+
+    #[test]
+    fn controllers_are_told_from_other_writers() {
+        let writer = |manager: &str, subresource: &str, fields: &str| {
+            let entry = format!(r#"{{"manager":"{manager}","subresource":"{subresource}","fieldsV1":{fields}}}"#);
+            other_writer(&serde_json::from_str(&entry).unwrap(), true)
+        };
+        let replicas = r#"{"f:spec":{"f:replicas":{}}}"#;
+        assert_eq!(writer("keda", "scale", replicas).unwrap(), "keda/scale");
+        assert_eq!(writer("kubectl", "scale", replicas).unwrap(), "kubectl");
+        assert_eq!(writer("clusterrole-aggregation-controller", "", r#"{"f:rules":{}}"#), None);
+        let webhook = r#"{"f:webhooks":{"k:{}":{".":{},"f:name":{},"f:clientConfig":{"f:caBundle":{}}}}}"#;
+        assert_eq!(writer("injector", "", webhook), None);
+        assert_eq!(writer("injector", "", &webhook.replace("f:name", "f:rules")).unwrap(), "injector");
     }
 
     #[test]

@@ -7,6 +7,7 @@
 mod apply;
 mod canary;
 mod destroy;
+mod dry_run;
 mod fence;
 mod ledger;
 pub(crate) mod observe;
@@ -36,10 +37,11 @@ use fmp_core::{
     Digest, KubeVersion, NodeName,
     check::{TrialResults, Trials},
     credentials::Credentials,
-    observed::{Observation, Observed},
+    manifest::sops::SecretValues,
+    observed::{DryRun, Observation, Observed},
     paths::BACKUP_STORAGE,
     profile::Directories,
-    resource::Check,
+    resource::{Check, Object},
 };
 pub use fmp_exec::run::earlier::Fenced;
 use fmp_exec::{
@@ -131,6 +133,7 @@ pub struct HostProvider {
     api_load: ApiLoad,
     directories: Directories,
     files: BTreeMap<Digest, PathBuf>,
+    secret_values: SecretValues,
     credentials: HostCredentials,
     /// The path of the program `fmp-host` on hosts, if the bundle has it.
     program: Option<String>,
@@ -188,6 +191,7 @@ impl HostProvider {
             api_load,
             directories,
             files,
+            secret_values,
             credentials,
             program,
             proxy,
@@ -203,6 +207,7 @@ impl HostProvider {
             api_load,
             directories,
             files,
+            secret_values,
             credentials,
             program: program.as_deref(),
             proxy,
@@ -235,6 +240,10 @@ impl Provider for HostProvider {
             self.deliveries.remember(&observed);
             observed
         })
+    }
+
+    fn dry_run<'a>(&'a self, main: &'a NodeName, objects: &'a [Object]) -> Task<'a, BTreeMap<String, DryRun>> {
+        Box::pin(async { self.try_objects(main, objects).await.unwrap_or_default() })
     }
 
     fn apply<'a>(&'a self, cx: &'a Context, step: &'a Step) -> Task<'a, Result<Applied, Failure>> {

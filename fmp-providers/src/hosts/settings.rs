@@ -12,6 +12,7 @@ use fmp_core::{
     bundle::{Entry, Kind, Lock},
     credentials::Credentials,
     host_program,
+    manifest::sops::SecretValues,
     paths::{self, key},
     profile::Directories,
 };
@@ -32,6 +33,8 @@ pub struct HostSettings {
     pub directories: Directories,
     /// The files on this computer whose content goes into Secrets, by the digest that each had when it was read.
     pub secret_files: BTreeMap<Digest, PathBuf>,
+    /// The values of Secrets from encrypted manifests.
+    pub secret_values: SecretValues,
     /// The nodes' credentials for the registry, or why they can't be read. With an error, the provider reports the files that
     /// contain credentials as unknown and does not write them.
     pub registry_credentials: Option<Result<Credentials, String>>,
@@ -63,6 +66,7 @@ impl HostProvider {
             api_load: ApiLoad::default(),
             directories: settings.directories,
             files: settings.secret_files,
+            secret_values: settings.secret_values,
             credentials: HostCredentials { registry: settings.registry_credentials, storage: settings.storage_keys },
             program: None,
             proxy: assignments(settings.proxy),

@@ -91,7 +91,11 @@ impl Provider for SimWorld {
     fn apply<'a>(&'a self, cx: &'a Context, step: &'a Step) -> Task<'a, Result<Applied, Failure>> {
         Box::pin(async move {
             let (cx, step) = (cx.clone(), step.clone());
-            self.change(move |world| world.apply(&cx, &step)).await.unwrap_or_else(|error| Err(failure_of(error)))
+            let apply = move |world: &mut World| {
+                world.keep_contents();
+                world.apply(&cx, &step)
+            };
+            self.change(apply).await.unwrap_or_else(|error| Err(failure_of(error)))
         })
     }
 

@@ -4,6 +4,7 @@
 //! created. So no registry is needed. The module [`catalog`] lists the components.
 
 mod catalog;
+mod hooks;
 mod objects;
 
 use std::{
@@ -141,6 +142,13 @@ pub(super) fn user_objects(spec: &Spec) -> Vec<Object> {
     objects
 }
 
+/// The full references of the images that the user's charts and kustomizations name.
+pub fn rendered_images(spec: &Spec) -> BTreeSet<String> {
+    let all = spec.components.manifests.values().flat_map(|folder| &folder.objects);
+    let rendered = all.filter(|object| spec.origins.is_rendered(&object.key));
+    rendered.flat_map(|object| objects::pods(object).images).map(|name| full_reference(&name)).collect()
+}
+
 /// The objects of all components that this cluster gets.
 pub(super) fn all(spec: &Spec, images: &Images) -> Vec<Component> {
     catalog::wanted_components(spec).map(|component| component.objects(spec, &images.component_images)).collect()
@@ -148,8 +156,8 @@ pub(super) fn all(spec: &Spec, images: &Images) -> Vec<Component> {
 
 /// Returns all objects with the order in which they are applied. The order consists of pairs of positions: the object
 /// at the first position is applied after the object at the second. Also adds the objects that record which kinds are
-/// in use.
-pub(super) fn ordered(mut all: Vec<Object>) -> (Vec<Object>, Vec<(usize, usize)>) {
+/// in use and which Jobs have run.
+pub(super) fn ordered(spec: &Spec, mut all: Vec<Object>) -> (Vec<Object>, Vec<(usize, usize)>) {
     let mut order = objects::order(&all);
     order.extend(installation_first(&all));
     for (kind, positions) in objects::positions_of_custom_kinds(&all) {
@@ -157,6 +165,7 @@ pub(super) fn ordered(mut all: Vec<Object>) -> (Vec<Object>, Vec<(usize, usize)>
         order.extend(positions.into_iter().map(|at| (at, all.len())));
         all.push(inventory(&kind));
     }
+    order.extend(hooks::add_records(spec, &mut all));
     (all, order)
 }
 

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
-    manifest::{self, CRD, SECRET},
+    manifest::{self, CRD, SECRET, sops},
     resource::Object,
     role::objects::CONTROL_PLANE,
     tree::Tree,
@@ -12,26 +12,32 @@ use crate::{
 
 /// The order in which objects are applied, as pairs of positions: the object at the first position is applied after the
 /// object at the second. An object comes after its namespace and after the definition of its kind. Pods come after the
-/// Secrets in their namespace.
+/// platform's Secrets in their namespace, and after the user's Secrets whose name their manifest contains.
 pub(super) fn order(objects: &[Object]) -> Vec<(usize, usize)> {
     let spaces: BTreeMap<&str, usize> = positions(objects, "Namespace");
     let kinds: BTreeMap<String, usize> =
         positions(objects, CRD).into_values().filter_map(|at| Some((defined_kind(&objects[at].tree())?, at))).collect();
-    let secrets = |space: Option<&str>| {
-        let is_secret = |at: &usize| objects[*at].kind() == SECRET && objects[*at].namespace() == space;
-        (0..objects.len()).filter(is_secret).collect::<Vec<_>>()
-    };
+    let (mut of_platform, mut of_user) =
+        (BTreeMap::<_, Vec<usize>>::new(), BTreeMap::<_, BTreeMap<&str, usize>>::new());
+    for (at, secret) in objects.iter().enumerate().filter(|(_, object)| object.kind() == SECRET) {
+        if secret.manifest.text.contains(sops::VALUES) {
+            of_user.entry(secret.namespace()).or_default().insert(secret.name(), at);
+        } else {
+            of_platform.entry(secret.namespace()).or_default().push(at);
+        }
+    }
     let needs = |at: usize| {
-        let space = objects[at].namespace().and_then(|name| spaces.get(name));
-        let kind = kinds.get(objects[at].kind());
-        let mut secrets = secrets(objects[at].namespace());
+        let object = &objects[at];
+        let mut earlier = Vec::from_iter(object.namespace().and_then(|name| spaces.get(name)).copied());
+        earlier.extend(kinds.get(object.kind()));
+        let (all, named) = (of_platform.get(&object.namespace()), of_user.get(&object.namespace()));
         // Objects without pods don't need Secrets. This is checked last, because reading a manifest takes time and few
         // namespaces have Secrets.
-        if !secrets.is_empty() && pods(&objects[at]).images.is_empty() {
-            secrets.clear();
+        if (all.is_some() || named.is_some()) && !pods(object).images.is_empty() {
+            earlier.extend(all.into_iter().flatten());
+            earlier.extend(object.manifest.text.split('"').filter_map(|word| named?.get(word)));
         }
-        let earlier = space.into_iter().chain(kind).copied().chain(secrets);
-        earlier.map(move |earlier| (at, earlier)).collect::<Vec<_>>()
+        earlier.into_iter().map(move |earlier| (at, earlier))
     };
     (0..objects.len()).flat_map(needs).collect()
 }

@@ -10,8 +10,8 @@ mod tests;
 
 use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
-use fmp_exec::{PlanError, critical};
-use fmp_plan::{Plan, StepId, plan::Waiting};
+use fmp_exec::{PlanError, Progress, critical, progress::News};
+use fmp_plan::{Plan, StepId, plan::Waiting, render::Timeline};
 use serde::{Deserialize, Serialize};
 
 use self::outage::Outages;
@@ -226,7 +226,7 @@ impl Run<'_> {
 /// # Errors
 /// Fails if no plan can be made or carried out.
 pub fn calm(case: &Arc<Case>, world: &World) -> Result<Calm, RehearsalError> {
-    let (calm, mut sim) = play_first_plan(case, world)?;
+    let (calm, _, mut sim) = play_first_plan(case, world)?;
     Ok(Calm { left: changes_that_wait(&mut sim), ..calm })
 }
 
@@ -235,10 +235,18 @@ pub fn calm(case: &Arc<Case>, world: &World) -> Result<Calm, RehearsalError> {
 /// # Errors
 /// Fails if no plan can be made or carried out.
 pub fn calm_first_plan(case: &Arc<Case>, world: &World) -> Result<Calm, RehearsalError> {
-    play_first_plan(case, world).map(|(calm, _)| calm)
+    play_first_plan(case, world).map(|(calm, ..)| calm)
 }
 
-fn play_first_plan(case: &Arc<Case>, world: &World) -> Result<(Calm, Simulation), RehearsalError> {
+/// Like [`calm_first_plan`], and also returns when each step has run.
+///
+/// # Errors
+/// Fails like [`calm_first_plan`].
+pub fn calm_with_timeline(case: &Arc<Case>, world: &World) -> Result<(Calm, Timeline), RehearsalError> {
+    play_first_plan(case, world).map(|(calm, timeline, _)| (calm, timeline))
+}
+
+fn play_first_plan(case: &Arc<Case>, world: &World) -> Result<(Calm, Timeline, Simulation), RehearsalError> {
     let plan = plan(case, world)?;
     let mut outages = Outages::new(case, world);
     let mut sim = Simulation::new(case.clone(), world.clone(), Arc::new(Swarm::default()), 0);
@@ -248,7 +256,16 @@ fn play_first_plan(case: &Arc<Case>, world: &World) -> Result<(Calm, Simulation)
     let began = sim.now_ms();
     round(&mut sim, 0, &mut |sim| outages.record(sim.now_ms(), sim.standing()));
     let millis = sim.now_ms() - began;
-    let durations: BTreeMap<StepId, u64> = critical::durations(sim.news.take().iter().flatten());
+    let news = sim.news.take().unwrap_or_default();
+    let durations: BTreeMap<StepId, u64> = critical::durations(&news);
+    let first = news.first().map_or(0, |progress| progress.at.0);
+    let span = |Progress { at, news }: &Progress| match news {
+        News::StepFinished { step, millis, .. } => {
+            Some((step.clone(), (at.0 - first).saturating_sub(*millis)..at.0 - first))
+        }
+        _ => None,
+    };
+    let timeline = news.iter().filter_map(span).collect();
     let (pods, budgets) = world.number_of_pods_and_budgets();
     let path = critical::critical_path(&plan, &durations)?;
     let calm = Calm {
@@ -261,7 +278,7 @@ fn play_first_plan(case: &Arc<Case>, world: &World) -> Result<(Calm, Simulation)
         without_api_ms: outages.without_api.longest_ms,
         left: Vec::new(),
     };
-    Ok((calm, sim))
+    Ok((calm, timeline, sim))
 }
 
 /// Starts a controller after `after_ms` milliseconds, and plays until its round ends.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fmp_core::{
-    NodeName,
+    KubeVersion, NodeName,
     etcd::first_member_id,
     observed::{NodeSeen, ObjectSeen},
     paths::{
@@ -12,6 +12,7 @@ use fmp_core::{
     },
     resource::Holding,
 };
+use serde::{Deserialize, Serialize};
 
 use super::{
     World,
@@ -19,21 +20,39 @@ use super::{
     etcd::{ETCD, EtcdCluster, Member, short_id},
     files::{Content, File},
     host::{Data, Host},
-    managers::Managers,
+    managers::{Managers, node_key},
 };
 
 /// The units of a main that a restore stops. They have cached objects of the lost etcd.
 const CONTROL_PLANE: [&str; 4] = [ETCD, APISERVER, "kube-controller-manager.service", "kube-scheduler.service"];
 
 /// The content of a backup: the values that all mains share, and the objects of the API.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SavedCluster {
-    trust: Vec<(Holding, &'static str, File)>,
+    trust: Vec<(Holding, String, File)>,
     nodes: BTreeMap<String, NodeSeen>,
     objects: BTreeMap<String, ObjectSeen>,
     managers: Managers,
     drained: BTreeSet<String>,
     lost_before: u32,
+}
+
+impl SavedCluster {
+    /// The id of the cluster.
+    pub fn cluster_id(&self) -> &str {
+        let id = self.trust.iter().find(|(what, ..)| *what == Holding::ClusterId).and_then(|(.., file)| file.text());
+        id.unwrap_or_default().trim_end()
+    }
+
+    /// The version of the newest kubelet.
+    pub fn newest_kubelet(&self) -> Option<KubeVersion> {
+        self.nodes.values().filter_map(|node| node.kubelet_version.parse().ok()).max()
+    }
+
+    /// The keys of all objects, including the Nodes.
+    pub fn object_keys(&self) -> impl Iterator<Item = String> {
+        self.objects.keys().cloned().chain(self.nodes.keys().map(|name| node_key(name)))
+    }
 }
 
 impl World {
@@ -45,7 +64,7 @@ impl World {
         }
         let files = |what: Holding| {
             let paths = [what.private_path(), what.public_path()].into_iter().flatten();
-            paths.filter_map(move |path| Some((what, path, host.files.get(path)?.clone())))
+            paths.filter_map(move |path| Some((what, path.to_owned(), host.files.get(path)?.clone())))
         };
         let shared: BTreeSet<Holding> = host.ledger.keys().filter_map(|entry| key::shared_value(entry)).collect();
         Some(SavedCluster {
@@ -79,8 +98,7 @@ impl World {
             self.put(main.as_str(), &note, Content::Text(etcd_note_text(number).into()), 0o644);
         }
         // FMP names an etcd after the id of its cluster, and a restore keeps this id.
-        let id = saved.trust.iter().find(|(what, ..)| *what == Holding::ClusterId).and_then(|(.., file)| file.text());
-        let mut etcd = EtcdCluster::new(short_id(id.unwrap_or_default().trim_end()), members);
+        let mut etcd = EtcdCluster::new(short_id(saved.cluster_id()), members);
         (etcd.has_lived, etcd.lost_before, etcd.noted) = (true, saved.lost_before, number);
         // The restored revisions are higher than all that clients know.
         etcd.emptied = self.etcd.as_ref().map_or(0, |before| before.emptied);

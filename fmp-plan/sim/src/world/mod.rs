@@ -9,6 +9,7 @@ mod api;
 mod authorities;
 pub mod backup;
 mod balancer;
+mod contents;
 mod deceptive;
 mod disks;
 mod effects;
@@ -104,6 +105,9 @@ pub struct World {
     workloads: Vec<Workload>,
     /// Objects of the API that were applied.
     objects: BTreeMap<String, ObjectSeen>,
+    /// Whether `objects` get their contents.
+    #[serde(skip)]
+    keeps_contents: bool,
     /// The fields of API objects that other field managers than FMP own.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     managers: Managers,
@@ -151,6 +155,7 @@ impl World {
             drained: BTreeSet::new(),
             workloads: Vec::new(),
             objects: BTreeMap::new(),
+            keeps_contents: false,
             managers: Managers::new(),
             snapshots: BTreeMap::new(),
             kubelet_version,

@@ -145,7 +145,9 @@ impl Host {
     }
 
     fn facts_seen(&self, ask: &HostQuestions) -> HostFacts {
-        let sysctl = |name: &String| Some((name.clone(), self.facts.sysctls.get(name)?.clone()));
+        // The simulated kernel has every setting.
+        let sysctl =
+            |name: &String| (name.clone(), self.facts.sysctls.get(name).map_or("0", String::as_str).to_owned());
         let listens = |port: &u16| {
             let (_, owner) = LISTENERS.iter().find(|(at, unit)| at == port && self.runs(unit))?;
             Some((*port, Listener { owner: (*owner).to_owned() }))
@@ -153,7 +155,7 @@ impl Host {
         HostFacts {
             programs: ask.programs_wanted.iter().map(|name| (name.clone(), format!("/usr/bin/{name}"))).collect(),
             modules: ask.modules.clone(),
-            sysctls: ask.sysctls.iter().filter_map(sysctl).collect(),
+            sysctls: ask.sysctls.iter().map(sysctl).collect(),
             listeners: ask.ports.iter().filter_map(listens).collect(),
             root_free_bytes: if self.full { 0 } else { self.facts.root_free_bytes },
             clock_offset_ms: self.clock_off_s.saturating_mul(1000),

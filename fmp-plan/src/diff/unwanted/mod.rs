@@ -23,7 +23,7 @@ use fmp_core::{
 use self::departure::Departure;
 pub(crate) use self::{
     keys::{DROPPED_KEYS, dropped_keys},
-    objects::goes_after,
+    objects::order_of_deletions,
 };
 use super::{Delta, Extra, Holders, HostView, NOT_ASKED, Sides, Task, Work, known_api, member_facts, removal_obstacle};
 use crate::{
@@ -35,8 +35,13 @@ use crate::{
 
 /// Returns everything that has to be removed, and notes about things that stay. If a flanneld unit differs and this plan does not
 /// change it, `flanneld` is the condition to wait for.
-pub(super) fn unwanted_extras(sides: Sides<'_>, unread: &Unread, flanneld: Option<String>) -> (Vec<Extra>, Vec<Note>) {
-    let (mut extras, mut notes) = objects::unwanted_objects(sides, unread, flanneld);
+pub(super) fn unwanted_extras(
+    sides: Sides<'_>,
+    deltas: &[Delta],
+    unread: &Unread,
+    flanneld: Option<String>,
+) -> (Vec<Extra>, Vec<Note>) {
+    let (mut extras, mut notes) = objects::unwanted_objects(sides, deltas, unread, flanneld);
     extras.extend(sides.spec.nodes.keys().flat_map(|name| unwanted_on_node(sides, name)));
     for (name, node) in &sides.spec.retired {
         let departure = Departure { sides, name, node };

@@ -12,7 +12,7 @@ use fmp_core::{
     manifest::{CRD, SECRET, Unread, is_foreign, is_of_component, is_workload},
     observed::{Api, Fact, ObjectSeen},
     platform::INSTALLATION,
-    resource::ResourceId,
+    resource::{Resource, ResourceId},
     role::paths::{
         APPLIED, EXTENSION_TRUST, FLANNELD_RIGHTS, INVENTORY, POD_TRUST, STORED_SECRETS, STORED_TOKENS, VOLUME_HELPERS,
         inventory, key,
@@ -37,7 +37,12 @@ type Deletions<'a> = BTreeMap<&'a str, Work>;
 
 /// Returns the objects that are deleted or wait, and notes about those that stay. If a flanneld still uses its old rights,
 /// `flanneld` is the condition to wait for.
-pub(super) fn unwanted_objects(sides: Sides<'_>, unread: &Unread, flanneld: Option<String>) -> (Vec<Extra>, Vec<Note>) {
+pub(super) fn unwanted_objects(
+    sides: Sides<'_>,
+    deltas: &[Delta],
+    unread: &Unread,
+    flanneld: Option<String>,
+) -> (Vec<Extra>, Vec<Note>) {
     let (mut going, mut notes) = (Deletions::new(), Vec::new());
     let Ok(Some(api)) = known_api(sides.observed) else { return (Vec::new(), notes) };
     let is_wanted = |object: &str| {
@@ -52,6 +57,15 @@ pub(super) fn unwanted_objects(sides: Sides<'_>, unread: &Unread, flanneld: Opti
         held.extend(kept.filter(|object| !is_agreed(object)).map(|object| {
             (object, format!("{until}; or cluster.toml agrees with `consent = [\"{}\"]`", consent_to_delete(object)))
         }));
+    }
+    let refused = blocked_by_namespace(sides, deltas);
+    for (object, _) in unwanted.iter().filter(|(object, _)| !sides.spec.consents.contains(&consent_to_delete(object))) {
+        if let Some(other) = object.split('/').nth(1).and_then(|space| refused.get(space)) {
+            let until = format!(
+                "{other} is applied, which may take its place; or cluster.toml agrees with `consent = [\"delete {object}\"]`"
+            );
+            held.entry(object.as_str()).or_insert(until);
+        }
     }
     for (object, seen) in unwanted {
         match deletion(sides.spec, held.get(object.as_str()), object, seen) {
@@ -70,6 +84,17 @@ pub(super) fn unwanted_objects(sides: Sides<'_>, unread: &Unread, flanneld: Opti
     let held = held.into_iter().map(|(object, until)| (object, Delta::Blocked { until }));
     let all = held.chain(going.into_iter().map(|(object, work)| (object, work.into())));
     (all.map(|(object, delta)| Extra::new(None, &key::object(object), delta)).collect(), notes)
+}
+
+/// The key of a wanted object that can't be applied, for each namespace that has one.
+fn blocked_by_namespace<'a>(sides: Sides<'a>, deltas: &[Delta]) -> BTreeMap<&'a str, &'a str> {
+    let blocked = sides.desired.iter().filter_map(|(handle, _, resource)| match (resource, &deltas[handle.index()]) {
+        (Resource::Object(object), Delta::Blocked { .. }) if !object.key.starts_with(INVENTORY) => {
+            Some((object.namespace()?, &*object.key))
+        }
+        _ => None,
+    });
+    blocked.collect()
 }
 
 /// Removes the shared role and binding of flanneld from `going` while a flanneld may still use them. Without them this flanneld
@@ -92,6 +117,9 @@ fn rights_in_use(sides: Sides<'_>, flanneld: Option<String>, going: &mut Deletio
 fn keep_occupied_objects(api: &Api, going: &mut Deletions<'_>, notes: &mut Vec<Note>) {
     let stay: Vec<&str> = api.objects.keys().map(String::as_str).filter(|object| !going.contains_key(object)).collect();
     going.retain(|one, _| {
+        if !may_contain_others(one) && object_name(one) != INSTALLATION {
+            return true;
+        }
         let Some(held) = stay.iter().find(|other| has_inside(one, other) || is_installation_record_in(one, other))
         else {
             return true;
@@ -109,10 +137,24 @@ fn is_record_of_kind(note: &str, object: &str) -> bool {
     note.starts_with(INVENTORY) && note == inventory(object_kind(object))
 }
 
-/// Returns whether `one` is deleted after `other`. Custom resources are deleted before objects of built-in kinds, since one of
-/// these may run the operator that has to release them.
-pub(crate) fn goes_after(one: &str, other: &str) -> bool {
-    has_inside(one, other) || is_foreign(object_kind(other)) && !is_foreign(object_kind(one))
+/// Returns pairs of positions in `objects`: the object at the first position is deleted after the one at the second. Custom resources
+/// are deleted before objects of built-in kinds, since one of these may run the operator that has to release them.
+pub(crate) fn order_of_deletions(objects: &[&str]) -> Vec<(usize, usize)> {
+    let (custom, built_in): (Vec<usize>, Vec<usize>) =
+        (0..objects.len()).partition(|at| is_foreign(object_kind(objects[*at])));
+    let mut order: Vec<_> =
+        built_in.iter().flat_map(|later| custom.iter().map(move |earlier| (*later, *earlier))).collect();
+    for (later, one) in objects.iter().enumerate().filter(|(_, one)| may_contain_others(one)) {
+        order.extend(
+            (0..objects.len()).filter(|earlier| has_inside(one, objects[*earlier])).map(|earlier| (later, earlier)),
+        );
+    }
+    order
+}
+
+/// Whether [`has_inside`] can be true for this object. Only these few objects are compared with all others.
+fn may_contain_others(object: &str) -> bool {
+    ["Namespace", CRD].contains(&object_kind(object)) || object.starts_with(INVENTORY)
 }
 
 /// Returns whether `one` is the namespace of `other`, its kind, or the record of its kind.
@@ -177,8 +219,8 @@ fn deletion(spec: &Spec, held: Option<&String>, object: &str, seen: &Fact<Object
         Some(fields) if is_empty(&fields.owned) => {
             return Err("it carries FMP's marks, and FMP owns nothing of it: it is somebody's copy, and stays".into());
         }
-        Some(fields) if !fields.others.is_empty() => {
-            let others = fields.others.iter().cloned().collect::<Vec<_>>().join(", ");
+        Some(fields) if !fields.other_writers().is_empty() => {
+            let others = fields.other_writers().join(", ");
             return Err(format!(
                 "nothing in cluster.toml wants it any more, and {others} wrote a part of it: it stays until somebody deletes it \
                  with `fmp kubectl`"

@@ -167,6 +167,7 @@ pub(super) fn manifest(text: &str, versions: &Versions) -> Result<Manifest, Mani
         versions: versions.clone(),
         locked: BTreeMap::new(),
         unreachable: BTreeSet::new(),
+        added: BTreeSet::new(),
         prefer: raw.prefer,
         platform: raw.platform,
         releases,

@@ -42,9 +42,10 @@ impl Manifest {
             [Source::Debs(_)] => self.packages_left_out,
             _ => release.artifacts.iter().any(|name| self.left_out.contains(name)),
         };
-        // The text of `bundle.toml` does not have the images of the platform's archive. These images keep their versions.
-        let archived =
-            self.releases.iter().filter(|release| matches!(release.sources.as_slice(), [Source::Archived(_)]));
+        // The text of `bundle.toml` does not have the images of the platform's archive and of charts. These images keep their versions.
+        let archived = self.releases.iter().filter(|release| {
+            self.added.contains(&release.name) || matches!(release.sources.as_slice(), [Source::Archived(_)])
+        });
         self.releases =
             described.into_iter().filter(|release| !is_left_out(release)).chain(archived.cloned()).collect();
         Ok(self)

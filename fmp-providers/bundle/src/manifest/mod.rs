@@ -5,6 +5,7 @@
 
 mod decode;
 mod error;
+mod images;
 mod locked;
 mod platform;
 mod reach;
@@ -52,6 +53,8 @@ pub struct Manifest {
     locked: BTreeMap<ArtifactName, SourceKind>,
     /// The servers that do not answer. A release from such a server uses another source if it has one.
     unreachable: BTreeSet<String>,
+    /// The releases of [`Manifest::add_images`].
+    added: BTreeSet<ArtifactName>,
     pub(crate) prefer: Vec<SourceKind>,
     /// The folder of the platform's archive.
     pub(crate) platform: Option<PathBuf>,

@@ -8,13 +8,14 @@ use std::io;
 
 use fmp_core::host_program::{Exit, Problem, ProblemKind};
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::{
     answer::{self, Answer as _},
     api::{Api, segment},
     arguments::Arguments,
     kubeconfig::Kubeconfig,
+    place::Place,
 };
 
 /// How many times the object may change while fields are taken over, before the program gives up.
@@ -39,7 +40,11 @@ pub(crate) fn run(mut arguments: Arguments) -> Result<Exit, Problem> {
         .map_err(|error| Problem::new(ProblemKind::Input, format!("the object is not JSON: {error}")))?;
     remove_empty_version(&mut object);
     let api = Api::new(Kubeconfig::read(&kubeconfig, server)?, limit)?;
-    let request = Request { place: place(&api, &object)?, query: format!("fieldManager={}", segment(&manager)), api };
+    let request = Request {
+        place: Place::of(&object, |group| api.get(group))?.path(),
+        query: format!("fieldManager={}", segment(&manager)),
+        api,
+    };
     let applied = request.apply(object, &taken)?;
     let version = applied["metadata"]["resourceVersion"].as_str().unwrap_or_default();
     answer::print(&Applied { resource_version: version.to_owned() })
@@ -93,34 +98,6 @@ fn remove_empty_version(object: &mut Value) {
     {
         metadata.remove("resourceVersion");
     }
-}
-
-/// The path of the object in the API. Only the API knows the name of a kind in paths, and whether its objects have a namespace.
-fn place(api: &Api, object: &Value) -> Result<String, Problem> {
-    let text = |value: &Value, what: &str| match value.as_str() {
-        Some(text) if !text.is_empty() => Ok(text.to_owned()),
-        _ => Err(Problem::new(ProblemKind::Input, format!("the object has no {what}"))),
-    };
-    let version = text(&object["apiVersion"], "apiVersion")?;
-    let kind = text(&object["kind"], "kind")?;
-    let name = text(&object["metadata"]["name"], "name")?;
-    let group = if version.contains('/') { "/apis" } else { "/api" };
-    let group = version.split('/').fold(group.to_owned(), |path, part| format!("{path}/{}", segment(part)));
-    let known = api.get(&group)?;
-    // A name with a slash is a subresource, such as `deployments/scale`. A subresource may have the same kind as the object.
-    let is_kind = |resource: &&Value| {
-        resource["kind"] == kind.as_str() && resource["name"].as_str().is_some_and(|name| !name.contains('/'))
-    };
-    let resource = known["resources"].as_array().into_iter().flatten().find(is_kind).ok_or_else(|| {
-        Problem::new(ProblemKind::NotFound, format!("the API has no kind {kind} in the version {version}"))
-    })?;
-    let resources = segment(resource["name"].as_str().unwrap_or_default());
-    let name = segment(&name);
-    if resource["namespaced"] == json!(true) {
-        let namespace = segment(&text(&object["metadata"]["namespace"], "namespace")?);
-        return Ok(format!("{group}/namespaces/{namespace}/{resources}/{name}"));
-    }
-    Ok(format!("{group}/{resources}/{name}"))
 }
 
 /// Whether `problem` is a conflict and `taken` covers all conflicting fields. A field is covered if it is in `taken`, is inside a

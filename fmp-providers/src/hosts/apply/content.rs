@@ -1,4 +1,4 @@
-//! Fills the content of local files into the manifests of Secrets.
+//! Fills the content of local files and decrypted values into the manifests of Secrets.
 //!
 //! The manifests in a plan contain no secrets, because everyone who can read the plan can read them. Instead of a secret, a
 //! manifest has a mark: [`FILE`] and the digest of a file. The file's content is read into memory that is overwritten later, and
@@ -9,6 +9,7 @@ use std::{collections::BTreeMap, fs, path::PathBuf};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use fmp_core::{
     Digest, Secret,
+    manifest::sops::{MARK, SecretValues},
     platform::{CONTENT_END, FILE},
 };
 use fmp_exec::{Failure, Mismatch};
@@ -47,6 +48,23 @@ pub(super) fn fill_manifest(manifest: &[u8], files: &BTreeMap<Digest, PathBuf>) 
     }
     whole.extend_from_slice(rest);
     Ok(FilledManifest::Whole(Secret::new(whole)))
+}
+
+/// Replaces each mark of an encrypted value in `manifest` by the value.
+///
+/// # Errors
+/// No encrypted file has one of the values.
+pub(super) fn fill_values(manifest: &[u8], values: &SecretValues) -> Result<Secret, Failure> {
+    let unknown = || permanent_failure("the manifest needs a value that no encrypted file has");
+    let manifest = std::str::from_utf8(manifest).map_err(|_| unknown())?;
+    let mut pieces = manifest.split(MARK);
+    let mut parts = Vec::from_iter(pieces.next().map(str::as_bytes));
+    for piece in pieces {
+        let (digest, rest) = piece.split_once('@').ok_or_else(unknown)?;
+        let value = digest.parse().ok().and_then(|digest| values.get(&digest)).ok_or_else(unknown)?;
+        parts.extend([value.expose(), rest.as_bytes()]);
+    }
+    Ok(Secret::new(parts.concat()))
 }
 
 /// The largest size of an object's content in base64, in bytes and with some reserve. etcd accepts no larger request.

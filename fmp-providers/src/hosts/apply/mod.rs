@@ -16,7 +16,7 @@ mod files;
 mod image;
 pub(super) mod load;
 mod nodes;
-mod objects;
+pub(super) mod objects;
 mod packages;
 pub(super) mod progress;
 mod reboot;
@@ -33,7 +33,7 @@ mod tests;
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use fmp_bundle::Store;
-use fmp_core::{Digest, NodeName, Secret, profile::Directories};
+use fmp_core::{Digest, NodeName, Secret, manifest::sops::SecretValues, profile::Directories};
 use fmp_exec::{Applied, Context, Effect, Failure, FailureKind, Retry, limits::command_limit_ms};
 use fmp_plan::action::{Action, Before, Evict, MemberBefore, UnitBefore};
 use tokio::time::timeout;
@@ -56,6 +56,7 @@ pub(super) struct Work<'a> {
     pub(super) api_load: &'a ApiLoad,
     pub(super) directories: &'a Directories,
     pub(super) files: &'a BTreeMap<Digest, PathBuf>,
+    pub(super) secret_values: &'a SecretValues,
     pub(super) credentials: &'a HostCredentials,
     /// The path of the program `fmp-host` on hosts, if the bundle has it.
     pub(super) program: Option<&'a str>,

@@ -2,7 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use fmp_core::{Digest, NodeName, Secret, resource::NodeObject, role::paths::IDENTITY};
+use fmp_core::{
+    Digest, NodeName, Secret,
+    manifest::{jobs::HOOK, sops::SecretValues},
+    resource::{NodeObject, Object},
+    role::paths::IDENTITY,
+};
 use fmp_exec::{Applied, Effect, Failure};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -77,11 +82,15 @@ pub(super) async fn object(work: Work<'_>, key: &str, digest: Digest, taking: &[
     let mut object: Value = serde_json::from_str(manifest).map_err(broken)?;
     mark(&mut object, key, &digest)
         .ok_or_else(|| permanent_failure(format!("the manifest of {key} is not a Kubernetes object")))?;
+    // With this version the API refuses the manifest if the object has changed since the host read it.
+    object["metadata"]["resourceVersion"] = VERSION_OF_THE_OBJECT.into();
     let manifest = serde_json::to_vec(&object).map_err(broken)?;
-    let words: Vec<&str> = ["apply", key].into_iter().chain(taking.iter().map(String::as_str)).collect();
+    let is_hook = key.starts_with("Job/") && object["metadata"]["annotations"][HOOK].is_string();
+    let words: Vec<&str> =
+        [if is_hook { "hook" } else { "apply" }, key].into_iter().chain(taking.iter().map(String::as_str)).collect();
     // Only the manifest of a Secret may have marks for the content of files.
     let files = if key.starts_with("Secret/") {
-        content::fill_manifest(&manifest, work.files)?
+        content::fill_manifest(content::fill_values(&manifest, work.secret_values)?.expose(), work.files)?
     } else {
         FilledManifest::Whole(Secret::new(manifest))
     };
@@ -93,6 +102,18 @@ pub(super) async fn object(work: Work<'_>, key: &str, digest: Digest, taking: &[
     }
 }
 
+/// The manifest that [`object`] would send, without a resource version.
+pub(in crate::hosts) fn manifest_for_dry_run(object: &Object, values: &SecretValues) -> Option<Secret> {
+    let mut manifest: Value = serde_json::from_str(&object.manifest.text).ok()?;
+    mark(&mut manifest, &object.key, &object.manifest.digest)?;
+    let manifest = serde_json::to_vec(&manifest).ok()?;
+    if object.key.starts_with("Secret/") {
+        content::fill_values(&manifest, values).ok()
+    } else {
+        Some(Secret::new(manifest))
+    }
+}
+
 /// Deletes the object `key`, if the object was made from the manifest `before`.
 pub(super) async fn delete(work: Work<'_>, key: &str, before: &str) -> Result<Applied, Failure> {
     if key.split('/').count() != 3 {
@@ -101,18 +122,17 @@ pub(super) async fn delete(work: Work<'_>, key: &str, before: &str) -> Result<Ap
     run_on_any_main(work, SCRIPT, &["delete", key, before], &Secret::new([])).await
 }
 
-/// Adds FMP's label and the manifest's digest to an object. The object that stores the cluster's id also gets this id. The
-/// manifest also gets the object's resource version, so that the API refuses the manifest if the object has changed since the
-/// host read it.
+/// Adds FMP's label and the manifest's digest to an object. The object that stores the cluster's id also gets this id. If the planner
+/// has left out fields, the object has the digest of the whole manifest already.
 fn mark(object: &mut Value, key: &str, digest: &Digest) -> Option<()> {
+    let digest = object["metadata"]["annotations"][DIGEST].as_str().map_or_else(|| digest.to_string(), str::to_owned);
     let metadata = object.as_object_mut()?.entry("metadata").or_insert_with(|| json!({})).as_object_mut()?;
-    metadata.insert("resourceVersion".to_owned(), json!(VERSION_OF_THE_OBJECT));
     let mut set = |part: &str, key: &str, value: String| {
-        let map = metadata.entry(part).or_insert_with(|| json!({})).as_object_mut()?;
-        map.insert(key.to_owned(), Value::String(value));
-        Some(())
+        // Charts often have `annotations:` with nothing after it.
+        let map = metadata.entry(part).or_insert(Value::Null);
+        (map.is_null() || map.is_object()).then(|| map[key] = Value::String(value))
     };
-    set("annotations", DIGEST, digest.to_string())?;
+    set("annotations", DIGEST, digest)?;
     if key == IDENTITY {
         set("annotations", CLUSTER_ID, ID_OF_THE_HOST.to_owned())?;
     }
@@ -156,7 +176,11 @@ mod tests {
         assert_eq!(object["metadata"]["labels"], json!({"b": "c", MANAGED_BY: "fmp"}));
         mark(&mut object, IDENTITY, &digest).unwrap();
         assert_eq!(object["metadata"]["annotations"][CLUSTER_ID], ID_OF_THE_HOST);
-        assert_eq!(object["metadata"]["resourceVersion"], VERSION_OF_THE_OBJECT);
+        mark(&mut object, "ClusterRole//a", &Digest::of("a part")).unwrap();
+        assert_eq!(object["metadata"]["annotations"][DIGEST], digest.to_string());
+        let mut empty = json!({"metadata": {"labels": null}});
+        mark(&mut empty, "ClusterRole//a", &digest).unwrap();
+        assert_eq!(empty["metadata"]["labels"], json!({MANAGED_BY: "fmp"}));
         assert!(SCRIPT.contains(ID_OF_THE_HOST), "the script does not replace the mark for the id");
         assert!(SCRIPT.contains(VERSION_OF_THE_OBJECT), "the script does not replace the mark for the version");
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use fmp_core::{
     Digest, NodeName,
+    manifest::{DIGEST, annotation},
     observed::{FieldsSeen, ObjectSeen},
     paths::APPLIED,
     resource::{CORDONED, DRAINED, EMPTYING, NodeObject, Object, taint_place},
@@ -11,7 +12,7 @@ use fmp_core::{
 use fmp_exec::{Applied, Context, Effect, Failure, FailureKind, Retry};
 
 use super::stale;
-use crate::world::{World, WorldEvent, api::empty_node, later, managers::node_key};
+use crate::world::{World, WorldEvent, api::empty_node, contents, later, managers::node_key};
 
 impl World {
     pub(crate) fn apply_node(
@@ -118,11 +119,17 @@ impl World {
         if !self.release_and_apply(key) {
             return Ok(Applied::Done);
         }
-        // The content of other objects is never read.
-        let text = cx.texts.get(&manifest).filter(|_| key == APPLIED);
+        let text =
+            cx.texts.get(&manifest).filter(|text| self.keeps_contents || key == APPLIED || text.contains(DIGEST));
         let live = text.map(|text| Object::new("", "", "", text.clone()).tree());
-        let fields = live.map(|live| FieldsSeen { owned: live.clone(), live, others: BTreeSet::new() });
-        let applied = ObjectSeen { digest: manifest.to_string(), fields };
+        // If the planner has left out fields, the object has the digest of the whole manifest.
+        let digest =
+            live.as_ref().and_then(|live| annotation(live, DIGEST)).map_or_else(|| manifest.to_string(), str::to_owned);
+        let fields = match live {
+            Some(live) if key == APPLIED => Some(FieldsSeen { owned: live.clone(), live, others: BTreeSet::new() }),
+            live => live.filter(|_| self.keeps_contents).map(contents::applied),
+        };
+        let applied = ObjectSeen { digest, fields };
         let before = self.objects.insert(key.to_owned(), applied.clone());
         Ok(if before == Some(applied) { Applied::AlreadyDone } else { Applied::Done })
     }

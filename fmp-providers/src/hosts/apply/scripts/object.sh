@@ -1,6 +1,7 @@
 # Changes objects of the API by server-side apply, with FMP's own field manager. The manifest comes on standard input.
 #   node NODE TAINT…                    applies a Node object, adds these taints, and removes those that end with `-`
 #   apply KEY FIELD…                    applies any object; takes over only these fields from other managers
+#   hook KEY                            applies a Job and waits for its end
 #   delete KEY DIGEST                   deletes an object if it was made from the manifest with this digest
 # A key is KIND/NAMESPACE/NAME.
 
@@ -141,6 +142,21 @@ release() {
     esac
 }
 
+# await_job: waits up to twelve minutes until the Job has succeeded. kubectl can't wait for one of two conditions.
+await_job() {
+    end=$(($(date +%s) + 720))
+    # shellcheck disable=SC2086
+    until kubectl --kubeconfig="$config" --server=https://127.0.0.1:6443 wait --for=condition=Complete --timeout=3s "job/$name" \
+        $namespace >/dev/null 2>&1; do
+        # shellcheck disable=SC2086
+        failed=$(api get job "$name" $namespace -o 'jsonpath={.status.conditions[?(@.type=="Failed")].reason}') || exit 1
+        [ -n "$failed" ] || [ "$(date +%s)" -ge "$end" ] || continue
+        printf 'the hook has not succeeded (%s); see `fmp kubectl -- logs job/%s %s`\n' "${failed:-no end after 12 minutes}" "$name" \
+            "$namespace" >&2
+        exit 1
+    done
+}
+
 # untaint KEY:EFFECT-: removes a taint from the Node if it is there. kubectl refuses to remove one that is not there.
 untaint() {
     there=$(api get node "$what" --ignore-not-found -o 'jsonpath={range .spec.taints[*]}{.key}:{.effect}- {end}') || exit 1
@@ -171,7 +187,7 @@ attempt() {
     esac
     # An error of the API about an invalid value may quote the value, which must not be shown for a Secret.
     case $what$complaint in
-        Secret/*base64* | Secret/*decod*) complaint="the API can't read the manifest of $what" ;;
+        Secret/*base64* | Secret/*decod* | Secret/*Invalid\ value*) complaint="the API can't read the manifest of $what" ;;
     esac
     printf '%s\n' "$complaint" >&2
     exit 1
@@ -195,6 +211,12 @@ case $how in
         [ $# -eq 0 ] || api taint node "$what" "$@" --overwrite >/dev/null || exit 1
         ;;
     apply) apply "$@" ;;
+    hook)
+        apply
+        begin
+        unlock
+        await_job
+        ;;
     delete)
         # shellcheck disable=SC2086
         found=$(api get "$kind" "$name" $namespace --ignore-not-found -o 'jsonpath={.metadata.annotations.fmp\.io/digest}') || exit 1

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use fmp_core::{
+    manifest::sops::MARK,
     observed::{FieldsSeen, field},
     tree::Tree,
 };
@@ -84,7 +85,7 @@ impl FieldComparer {
         live: Option<&Tree>,
         owned: Option<&BTreeMap<String, Tree>>,
     ) {
-        for (key, value) in wanted.iter().filter(|(key, _)| !is_identity_field(path, key) && !is_fmp_mark(path, key)) {
+        for (key, value) in wanted.iter().filter(|(key, _)| !is_never_compared(path, key) && !is_fmp_mark(path, key)) {
             let below = owned.and_then(|fields| fields.get(&format!("f:{key}")));
             self.compare_value(&child_path(path, key), Some(value), live.and_then(|live| live.get(key)), below);
         }
@@ -166,10 +167,10 @@ fn is_owned_as_whole(owned: Option<&Tree>, parts: Option<&BTreeMap<String, Tree>
     owned.is_some() && parts.is_none()
 }
 
-/// Returns whether a key is one of the fields that identify an object. These fields can't change, so they are not compared.
-fn is_identity_field(path: &Path, key: &str) -> bool {
+/// Returns whether a key is the status, which no observation has, or one of the fields that identify an object and can't change.
+fn is_never_compared(path: &Path, key: &str) -> bool {
     match path {
-        [] => ["apiVersion", "kind"].contains(&key),
+        [] => ["apiVersion", "kind", "status"].contains(&key),
         [metadata] => metadata == "metadata" && ["name", "namespace"].contains(&key),
         _ => false,
     }
@@ -285,10 +286,10 @@ impl Difference {
     }
 }
 
-/// A value as text, or `…` if the text is too long for a line.
+/// A value as text, or `…` if the text is too long for a line or stands for a secret.
 fn shortened_value(value: &Tree) -> String {
     let text = value_text(value);
-    if text.len() > MAX_VALUE_BYTES || text.contains('\n') { "…".to_owned() } else { text }
+    if text.len() > MAX_VALUE_BYTES || text.contains('\n') || text.starts_with(MARK) { "…".to_owned() } else { text }
 }
 
 #[cfg(test)]

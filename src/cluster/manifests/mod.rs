@@ -1,7 +1,12 @@
 //! Reads the folders of manifests that `cluster.toml` names.
 //!
 //! Manifests are the files directly in such a folder whose names end with .yaml, .yml or .json. Other files that look like
-//! manifests are reported as unread, so that the plan does not delete the objects in them.
+//! manifests are reported as unread, so that the plan does not delete the objects in them. A folder may also have a
+//! kustomization or a chart.
+
+mod encrypted;
+mod programs;
+mod rendered;
 
 use std::{
     collections::BTreeSet,
@@ -11,35 +16,92 @@ use std::{
 };
 
 use fmp_core::{
-    Secret,
-    manifest::{self, ManifestFile, Manifests, Unread, Unused},
-    resource::Object,
+    KubeVersion, Secret,
+    manifest::{
+        self, Folder, ManifestFile, Manifests, Unread, Unused,
+        sops::{self, SecretValues},
+    },
     spec,
 };
 use miette::{IntoDiagnostic, WrapErr, miette};
 
-use super::text::read;
+pub(super) use self::programs::in_store;
+use self::rendered::Package;
+use super::{Files, text::read};
 
 /// The extensions of manifests.
 const MANIFEST_EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
+
+/// The file that tells sops for which keys it encrypts.
+const SOPS_SETTINGS: &str = ".sops.yaml";
 
 const MANIFEST_HELP: &str = "manifests are files directly in this folder whose names end with .yaml, .yml or .json. \
                              Objects that the folder has created are kept; to delete them, remove the folder from \
                              [components.manifests]";
 
-/// Reads all folders of manifests. `text` is the content of `cluster.toml`, which is in `folder`.
-pub(crate) fn read_all(folder: &Path, text: &str) -> miette::Result<(Manifests, Unread)> {
-    let paths = spec::manifest_paths(text);
-    let named = paths.iter().filter_map(|path| folder.join(path).canonicalize().ok()).collect();
-    let mut reader = ManifestReader { folder, named, unread: Unread::default() };
-    let mut manifests = Manifests::default();
-    for path in &paths {
-        manifests = manifests.with(path, reader.objects(path)?);
+/// The content of all folders of manifests.
+#[derive(Debug)]
+pub(super) struct AllFolders {
+    pub(super) manifests: Manifests,
+    pub(super) unread: Unread,
+    pub(super) secret_values: SecretValues,
+}
+
+/// Reads all folders of manifests. `text` is the content of `cluster.toml`. `kubernetes` returns the version for which charts are
+/// rendered.
+pub(super) fn read_all(
+    files: &Files,
+    text: &str,
+    kubernetes: impl Fn() -> miette::Result<KubeVersion>,
+) -> miette::Result<AllFolders> {
+    let (folder, paths) = (files.folder(), spec::manifest_folders(text));
+    let named = paths.iter().filter_map(|(_, path)| folder.join(path).canonicalize().ok()).collect();
+    let mut reader = ManifestReader { files, folder, named, unread: Unread::default() };
+    let mut folders: Vec<(Folder, Option<_>)> = Vec::new();
+    for (name, path) in &paths {
+        folders.push(match Package::in_folder(&folder.join(path)) {
+            Some(package) => {
+                package.empty_files(&folder.join(path)).iter().for_each(|file| reader.add_unread(file, Unused::Empty));
+                package.render(files, name, &folder.join(path), kubernetes()?)?
+            }
+            None => (reader.objects(path)?, None),
+        });
     }
-    Ok((manifests, reader.unread))
+    // The first chart in a namespace brings it, unless a manifest does.
+    for at in 0..folders.len() {
+        let is_missing =
+            |key: &str| folders.iter().flat_map(|(folder, _)| &folder.objects).all(|object| object.key != key);
+        if let Some(namespace) =
+            folders[at].1.as_ref().and_then(manifest::chart::Release::namespace_object).filter(|it| is_missing(&it.key))
+        {
+            folders[at].0.insert(namespace);
+        }
+    }
+    let mut all =
+        AllFolders { manifests: Manifests::default(), unread: reader.unread, secret_values: SecretValues::new() };
+    for ((_, path), (mut content, _)) in paths.iter().zip(folders) {
+        content.origins.strip_prefix(&folder.join("").display().to_string());
+        all.secret_values.append(&mut content.secret_values);
+        all.manifests = all.manifests.with_folder(path, content);
+    }
+    Ok(all)
+}
+
+/// The names of the programs that the folders of manifests need on this computer. `text` is the content of `cluster.toml`.
+pub(super) fn needed_programs(files: &Files, text: &str) -> BTreeSet<&'static str> {
+    let program = |path: String| {
+        let folder = files.folder().join(path);
+        let is_encrypted = |file: &PathBuf| {
+            is_manifest(file) && file.is_file() && read(file).is_ok_and(|text| sops::is_encrypted(&text))
+        };
+        let for_secrets = || sorted_entries(&folder).ok()?.iter().any(is_encrypted).then_some(encrypted::PROGRAM);
+        Package::in_folder(&folder).map(|package| package.program()).or_else(for_secrets)
+    };
+    spec::manifest_paths(text).into_iter().filter_map(program).collect()
 }
 
 struct ManifestReader<'a> {
+    files: &'a Files,
     /// The folder of `cluster.toml`. Paths in that file are relative to it.
     folder: &'a Path,
     /// All folders that the file names. One of them may be a subfolder of another.
@@ -49,10 +111,10 @@ struct ManifestReader<'a> {
 
 impl ManifestReader<'_> {
     /// Reads the objects in one folder.
-    fn objects(&mut self, path: &str) -> miette::Result<Vec<Object>> {
+    fn objects(&mut self, path: &str) -> miette::Result<Folder> {
         let listed = sorted_entries(&self.folder.join(path)).into_diagnostic();
         let listed = listed.wrap_err_with(|| format!("the manifests in {path} can't be read"))?;
-        let mut files = Vec::new();
+        let (mut files, mut decrypted) = (Vec::new(), Vec::new());
         let mut unread = None;
         for entry in listed {
             if entry.is_dir() {
@@ -60,9 +122,14 @@ impl ManifestReader<'_> {
                 continue;
             }
             match FileKind::of(&entry) {
-                FileKind::Manifest if is_lock_of_editor(&entry) => {}
+                FileKind::Manifest if is_lock_of_editor(&entry) || entry.ends_with(SOPS_SETTINGS) => {}
                 FileKind::Manifest => {
-                    files.push(ManifestFile { name: entry.display().to_string(), text: read_manifest(&entry)? });
+                    let file = ManifestFile { name: entry.display().to_string(), text: read_manifest(&entry)? };
+                    if sops::is_encrypted(&file.text) {
+                        decrypted.push(encrypted::decrypt(self.files, &entry, file)?);
+                    } else {
+                        files.push(file);
+                    }
                 }
                 FileKind::OtherExtension => {
                     self.report_unused_file(&entry, Unused::OtherName);
@@ -72,13 +139,13 @@ impl ManifestReader<'_> {
                 FileKind::NotManifest => {}
             }
         }
-        if files.is_empty() {
+        if files.is_empty() && decrypted.is_empty() {
             let unread = unread.map(|file| format!(": {} is not read", self.relative_name(&file))).unwrap_or_default();
             return Err(miette!(help = MANIFEST_HELP, "there are no manifests in {path}{unread}"));
         }
-        let (objects, empty) = manifest::parse_with_empty(&files)?;
-        empty.into_iter().for_each(|file| self.add_unread(Path::new(&file.name), Unused::Empty));
-        Ok(objects)
+        let folder = manifest::parse_folder(&files, &decrypted)?;
+        folder.empty_files.iter().for_each(|file| self.add_unread(Path::new(file), Unused::Empty));
+        Ok(folder)
     }
 
     /// Reports files in subfolders that look like manifests. Links to folders are not followed, because they could form a loop.
@@ -155,6 +222,10 @@ impl FileKind {
     }
 }
 
+fn is_manifest(file: &Path) -> bool {
+    matches!(FileKind::of(file), FileKind::Manifest)
+}
+
 fn is_hidden(path: &Path) -> bool {
     path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
 }
@@ -192,6 +263,11 @@ mod tests {
     const FRONT: &str = "Deployment/shop/front";
     const MANIFEST: &str = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: front, namespace: shop}\n";
     const CLUSTER: &str = "[components.manifests]\nall = 'all'\nmore = 'all/more'\n";
+
+    fn read_all(folder: &Path, text: &str) -> miette::Result<(Manifests, Unread)> {
+        let all = super::read_all(&folder.join("cluster.toml").into(), text, || Ok(KubeVersion::NEWEST))?;
+        Ok((all.manifests, all.unread))
+    }
 
     /// Two folders, one inside the other, with one manifest each. `front.yaml` was deleted.
     fn folders() -> tempfile::TempDir {
