@@ -209,3 +209,35 @@ fn only_the_files_that_a_cluster_uses_are_downloaded() {
     assert!(again.status.success(), "{}", String::from_utf8_lossy(&again.stderr));
     assert_eq!(*site.asked.lock().unwrap(), Vec::<String>::new());
 }
+
+/// The server's kubectl is a script that prints a prepared manifest.
+#[test]
+fn the_images_of_a_kustomization_come_into_the_bundle_and_stay_as_they_are_locked() {
+    let mut site = upstream();
+    let kubectl = "#!/bin/sh\nread -r line <\"$2/rendered\" && echo \"$line\"\n";
+    Arc::make_mut(&mut site.files).extend([("/v1.29.15/bin/linux/amd64/kubectl".to_owned(), kubectl.into())]);
+    Arc::make_mut(&mut site.files).extend(image("shop", "v1"));
+    let ((port, authority), folder) = (site.serve(), tempfile::tempdir().unwrap());
+    let file = |name: &str| folder.path().join(name);
+    write_cluster(folder.path(), &authority);
+    let cluster = fs::read_to_string(file("cluster.toml")).unwrap() + "[components.manifests]\nshop = \"shop\"\n";
+    let reference = format!("localhost:{port}/shop:v1");
+    let pod = format!(
+        "{{apiVersion: v1, kind: Pod, metadata: {{name: a, namespace: b}}, spec: {{containers: [{{image: '{reference}'}}]}}}}\n"
+    );
+    fs::create_dir(file("shop")).unwrap();
+    for (name, text) in
+        [("cluster.toml", &*cluster), ("shop/kustomization.yaml", "resources: []\n"), ("shop/rendered", &pod)]
+    {
+        fs::write(file(name), text).unwrap();
+    }
+    let lock = || {
+        let built = build(folder.path(), port);
+        assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
+        Lock::parse(&fs::read_to_string(file("bundle.lock")).unwrap()).unwrap()
+    };
+    let first = lock();
+    assert_eq!(Manifest::added_images(&first).collect::<Vec<_>>(), [reference]);
+    fs::remove_dir_all(file("store")).unwrap();
+    assert_eq!(lock(), first);
+}
