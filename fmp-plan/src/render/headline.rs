@@ -16,7 +16,7 @@ use super::{
 use crate::{
     Action, Plan, Step,
     action::{Evict, UnitBefore},
-    plan::Verb,
+    plan::{Reason, Verb},
     step::Budget,
     upgrade::hop_of,
 };
@@ -168,14 +168,21 @@ fn membership(plan: &Plan) -> Vec<String> {
     let learners = nodes_with(plan, |action| matches!(action, Action::StartEtcdLearner { .. }));
     let survivor = nodes_with(plan, |action| matches!(action, Action::ContinueEtcd { .. }));
     let empty_etcd = loses_etcd(plan).then(|| "an empty etcd takes the place of the lost one".to_owned());
+    let is_removal = |action: &Action| matches!(action, Action::RemoveEtcdMember { .. });
+    let renewed = &learners & &nodes_with(plan, is_removal);
+    let removed = count_steps(plan, is_removal) - renewed.len();
+    let removed = (removed > 0).then(|| format!("remove {} from etcd", counted(removed, "member")));
     let nodes = sentences([
         (survivor, "starts etcd anew with its own data", "start etcd anew with their own data"),
         (joining, "joins the cluster", "join the cluster"),
         (leaving, "leaves the cluster", "leave the cluster"),
-        (learners, "becomes a new member of etcd", "become new members of etcd"),
+        (&learners - &renewed, "becomes a new member of etcd", "become new members of etcd"),
+        (
+            renewed,
+            "gets a new member of etcd in place of its lost one",
+            "get new members of etcd in place of their lost ones",
+        ),
     ]);
-    let removed = count_steps(plan, |action| matches!(action, Action::RemoveEtcdMember { .. }));
-    let removed = (removed > 0).then(|| format!("remove {} from etcd", counted(removed, "member")));
     empty_etcd.into_iter().chain(nodes).chain(removed).collect()
 }
 
@@ -211,9 +218,14 @@ fn restarts(plan: &Plan) -> Option<String> {
     }
     let units: BTreeSet<&str> = plan.steps.iter().filter_map(|step| restarted(&step.action)).collect();
     let nodes = listed_nodes(&nodes_with(plan, |action| restarted(action).is_some()));
+    let reasons = plan.changes.iter().flat_map(|change| &change.reasons);
+    let files: BTreeSet<&String> =
+        reasons.filter_map(|why| if let Reason::InputChanges { path } = why { Some(path) } else { None }).collect();
+    let cause =
+        files.first().filter(|_| files.len() == 1).map(|path| format!(", because {path} changes")).unwrap_or_default();
     match units.into_iter().collect::<Vec<_>>()[..] {
         [] => None,
-        [unit] => Some(format!("{unit} restarts on {nodes}")),
+        [unit] => Some(format!("{unit} restarts on {nodes}{cause}")),
         ref several => Some(format!("{} units restart on {nodes}", several.len())),
     }
 }
@@ -340,7 +352,7 @@ mod tests {
     fn a_wiped_main_becomes_a_new_member() {
         let mut lab = Lab::settled(3, 1);
         lab.wipe(2);
-        assert_eq!(happenings(&lab.plan()), ["main-2 becomes a new member of etcd", "remove 1 member from etcd"]);
+        assert_eq!(happenings(&lab.plan()), ["main-2 gets a new member of etcd in place of its lost one"]);
         assert!(only_adds_to_nodes(&lab.plan()) && !only_adds_to_nodes(&Lab::bare(3, 1).plan()));
     }
 
@@ -353,5 +365,11 @@ mod tests {
         lab.outdate("main-1", "kube-apiserver.service");
         assert_eq!(happenings(&lab.plan()), ["kube-apiserver.service restarts on main-1"]);
         assert_eq!(consequences(&lab.plan()), ["there is no API while the apiserver on main-1 restarts"]);
+        let mut lab = Lab::settled(3, 1);
+        lab.edit("work-1", "/var/lib/kubelet/config.yaml");
+        assert_eq!(
+            happenings(&lab.plan()),
+            ["kubelet.service restarts on work-1, because /var/lib/kubelet/config.yaml changes"]
+        );
     }
 }
