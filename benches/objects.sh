@@ -16,7 +16,7 @@ cd "$folder"
 # manifests PAIRS: prints this number of ConfigMaps and of Deployments.
 manifests() {
     local at
-    for ((at = 0; at < $1; at++)); do
+    for at in $(seq "$1"); do
         echo "--- {apiVersion: v1, kind: ConfigMap, metadata: {name: c$at, namespace: n$((at % 20))}, data: {a: b}}"
         echo "--- {apiVersion: apps/v1, kind: Deployment, metadata: {name: d$at, namespace: n$((at % 20))}, spec: {"
         echo "  selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: 'a:1'}]}}}}"
