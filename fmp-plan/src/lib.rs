@@ -117,10 +117,11 @@ fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread, release: &Rel
     }
     let mut deltas = diff::differences(sides);
     let versions = safety::Versions::new(spec, desired, observed);
-    let postponed = match judge_versions(sides, &versions, &mut deltas) {
+    let mut postponed = match judge_versions(sides, &versions, &mut deltas) {
         Ok(postponed) => postponed,
         Err(refused) => return plan.waiting.push(refused),
     };
+    postponed.extend(postpone::start_containerd_before_drain(sides, &mut deltas));
     let nodes = safety::Nodes::new(spec, observed);
     let safety::KeyVerdict { obstacles, consents } = safety::judge_keys(spec, observed);
     plan.consents.extend(consents);

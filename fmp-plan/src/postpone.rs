@@ -1,17 +1,23 @@
-//! Lets a program of the control plane keep its present version for one more plan.
+//! Lets a program keep its present version for one more plan.
 //!
 //! A blocked unit would hold up everything that depends on it, and could not start if it is down. So the unit's file counts as in
 //! sync instead. The unit is repaired like any other, and starts as its file says.
 
 use fmp_core::{
+    NodeName,
+    graph::Handle,
     observed::Fact,
-    resource::ResourceId,
-    role::paths::{STORE, key, unit_file},
+    resource::{Resource, ResourceId},
+    role::paths::{
+        STORE, key,
+        unit::{CONTAINERD, KUBELET},
+        unit_file,
+    },
 };
 
 use crate::{
     action::Action,
-    diff::{Delta, Sides, Task},
+    diff::{Delta, Pods, Sides, Task},
     plan::{Reason, Waiting},
 };
 
@@ -43,6 +49,48 @@ pub(crate) fn keep_version(sides: Sides<'_>, deltas: &mut [Delta], unit: &str, u
         }
     }
     waiting
+}
+
+/// Starts a stopped containerd with its present files if its node has to be drained. The kubelet waits for the next plan. Returns
+/// the files that stay as waiting changes.
+///
+/// Pods can't terminate without containerd, and containerd gets its new files only after the drain. In one plan, each would wait
+/// for the other.
+pub(crate) fn start_containerd_before_drain(sides: Sides<'_>, deltas: &mut [Delta]) -> Vec<Waiting> {
+    const UNTIL: &str = "containerd runs, so that the node can be drained";
+    let mut waiting = Vec::new();
+    for node in sides.spec.nodes.keys() {
+        let Some(files) = new_files_of_stopped_containerd(sides, deltas, node) else { continue };
+        let Some(kubelet) = sides.desired.find(&ResourceId::node(node, key::unit(KUBELET))) else { continue };
+        let task = deltas[kubelet.index()].work().map(|work| &work.task);
+        if !matches!(task, Some(Task::Unit { pods: Pods::Leave(_), .. })) {
+            continue;
+        }
+        deltas[kubelet.index()] = Delta::Blocked { until: UNTIL.to_owned() };
+        for file in files {
+            deltas[file.index()] = Delta::InSync;
+            let what = sides.desired.id(file).to_string();
+            waiting.push(Waiting { what, until: UNTIL.to_owned(), node: Some(node.clone()) });
+        }
+    }
+    waiting
+}
+
+/// The changing files of a containerd that was stopped. Returns nothing if containerd has failed or lacks a file: it may need the
+/// new files in order to start.
+fn new_files_of_stopped_containerd(sides: Sides<'_>, deltas: &[Delta], node: &NodeName) -> Option<Vec<Handle>> {
+    let host = sides.observed.host(node)?;
+    host.units.get(CONTAINERD)?.known().filter(|seen| seen.active == "inactive")?;
+    let unit = sides.desired.find(&ResourceId::node(node, key::unit(CONTAINERD)))?;
+    deltas[unit.index()].work()?;
+    let mut files = Vec::new();
+    for handle in sides.desired.dependencies(unit) {
+        if let (Resource::File(file), Some(_)) = (sides.desired.resource(*handle), deltas[handle.index()].work()) {
+            host.files.get(&*file.path)?.known()?;
+            files.push(*handle);
+        }
+    }
+    (!files.is_empty()).then_some(files)
 }
 
 /// Whether a unit has to restart because of its new program, or of its file `unit_file`, which names this program.

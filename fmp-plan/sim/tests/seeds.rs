@@ -77,6 +77,9 @@ const FORMER_FAILURES: [u64; 32] = [
 /// - The others: A certificate was renewed on a host whose clock was slow. By this clock the new certificate was not valid yet.
 const FORMER_UPKEEP_FAILURES: [u64; 8] = [79, 3_400, 4_048, 6_359, 8_420, 10_943, 13_270, 16_032];
 
+/// Seeds of the route in which a person stops containerd. The node's drain and containerd's new files waited for each other.
+const FORMER_ROUTE_FAILURES: [u64; 3] = [6548, 13456, 17205];
+
 #[test]
 fn a_seed_always_gives_the_same_run() {
     for seed in 1..20 {
@@ -102,6 +105,7 @@ fn every_run_has_a_fault() {
 fn seeds_that_once_failed_succeed() {
     let mut catalog = Catalog::new(LOCK);
     let later = FORMER_UPKEEP_FAILURES.map(|seed| (Deck::Upkeep, seed));
+    let later = later.into_iter().chain(FORMER_ROUTE_FAILURES.map(|seed| (Deck::Route, seed)));
     for (deck, seed) in FORMER_FAILURES.map(|seed| (Deck::First, seed)).into_iter().chain(later) {
         let report = scenario::run_of(deck, &mut catalog, seed).unwrap();
         assert_eq!(report.violations, [], "{deck:?} {seed}");
