@@ -108,7 +108,7 @@ impl Bars {
     fn new(files: Option<Files>) -> Self {
         let all = MultiProgress::new();
         let total = all.add(ProgressBar::new(0));
-        if let Ok(style) = ProgressStyle::with_template("{elapsed_precise} [{bar:30}] {pos}/{len} steps{files}") {
+        if let Ok(style) = ProgressStyle::with_template("{elapsed_precise} [{wide_bar}] {pos}/{len} steps{files}") {
             let write = move |state: &ProgressState, line: &mut dyn std::fmt::Write| {
                 // Without this part the line is still right.
                 _ = files.as_ref().map(|files| line.write_str(&files.progress(state.elapsed())));
