@@ -25,6 +25,10 @@ const QEMU: &str = "qemu-system-x86_64";
 const CPUS: &str = "2";
 const MEMORY: &str = "2048";
 
+/// The kernel's arguments for an emulated processor. On a busy computer the kernel would take the processor's counter for
+/// unreliable, and use a clock that is many times slower to read. The other two save work that only a real processor needs.
+const FOR_EMULATION: &str = "tsc=reliable mitigations=off no5lvl";
+
 /// Whether the machine in `folder` is a virtual machine.
 pub(super) fn is(folder: &Path) -> bool {
     folder.join(image::LINK).is_symlink()
@@ -61,7 +65,7 @@ pub(super) fn command(folder: &Path, cable: &str, address: Ipv4Addr) -> Result<V
         "-initrd".to_owned(),
         arg(&image.join(image::INITRD)).to_owned(),
         "-append".to_owned(),
-        format!("root={} rw console=ttyS0 net.ifnames=0 panic=10", disks::system().disk()),
+        format!("root={} rw console=ttyS0 net.ifnames=0 panic=10 {FOR_EMULATION}", disks::system().disk()),
         "-netdev".to_owned(),
         format!("tap,id=net,ifname={cable},script=no,downscript=no"),
         "-device".to_owned(),
