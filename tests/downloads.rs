@@ -54,7 +54,7 @@ fn archive(members: &[&str]) -> Vec<u8> {
 
 /// Returns the files of a container image in a registry: an index for two platforms, a manifest, a configuration and a layer.
 fn image(name: &str, tag: &str) -> Vec<(String, Vec<u8>)> {
-    let (config, layer) = (b"{}".to_vec(), archive(&["pause"]));
+    let (config, layer) = (b"{}".to_vec(), archive(&["pause", "bin/netpol"]));
     let descriptor = |kind: &str, blob: &[u8]| {
         let (digest, size) = (Digest::of(blob), blob.len());
         format!(r#""mediaType":"application/vnd.oci.image.{kind}","digest":"{digest}","size":{size}"#)
@@ -164,6 +164,26 @@ fn downloads_are_compared_with_the_digests_that_their_projects_publish() {
         assert_eq!(said.contains("but its project publishes"), wrong.is_some(), "{said}");
         assert_eq!(folder.path().join("bundle.lock").exists(), wrong.is_none());
     }
+}
+
+#[test]
+fn a_program_is_taken_out_of_an_image() {
+    let files = image("networking/policies", "v1").into_iter().collect();
+    let (port, authority) = TestServer { files: Arc::new(files), asked: Arc::default() }.serve();
+    let build = |member: &str| {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("authority.pem"), &authority).unwrap();
+        let description = format!(
+            "prefer = ['url']\n[release.policies]\nversion = '1'\n\
+             url = {{ from = 'oci://localhost:{port}/networking/policies:v1', member = '{member}' }}\n"
+        );
+        fs::write(folder.path().join("bundle.toml"), description).unwrap();
+        let said = String::from_utf8(build_described(folder.path()).stderr).unwrap();
+        fs::read_to_string(folder.path().join("bundle.lock")).map_err(|_| said)
+    };
+    let lock = Lock::parse(&build("bin/netpol").unwrap()).unwrap();
+    assert_eq!(lock.entry("policies").unwrap().digest, Digest::of("bin/netpol"));
+    assert!(build("bin/other").unwrap_err().contains("bin/other"));
 }
 
 #[test]

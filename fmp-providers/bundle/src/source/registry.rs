@@ -39,6 +39,14 @@ struct Repository<'a> {
     token: RegistryToken,
 }
 
+/// An image that was downloaded.
+struct Image {
+    manifest: Vec<u8>,
+    described: oci::Parts,
+    /// The configuration, and then the layers from the lowest to the topmost.
+    files: Vec<FileRange>,
+}
+
 /// Writes the image `from` of a registry to `path`, under the name `reference`.
 pub(super) fn pull(
     context: BuildContext<'_>,
@@ -47,6 +55,23 @@ pub(super) fn pull(
     download: &Download,
     path: &Path,
 ) -> Result<(), SourceError> {
+    let Image { manifest, described, files } = fetch(context, from, download, &path.with_extension("blobs"))?;
+    oci::write_pulled(path, reference, &manifest, &described, &files).map_err(SourceError::file(path))
+}
+
+/// Downloads the image `from` of a registry into `folder`. Returns the paths of its layers, the topmost first.
+pub(super) fn layers(
+    context: BuildContext<'_>,
+    from: &str,
+    download: &Download,
+    folder: &Path,
+) -> Result<Vec<PathBuf>, SourceError> {
+    let Image { files, .. } = fetch(context, from, download, folder)?;
+    Ok(files.into_iter().skip(1).rev().map(|layer| layer.path).collect())
+}
+
+/// Downloads the image `from` of a registry into `folder`.
+fn fetch(context: BuildContext<'_>, from: &str, download: &Download, folder: &Path) -> Result<Image, SourceError> {
     let url = &*download.url;
     let failed = |source| SourceError::Transfer { url: url.to_owned(), source: Box::new(source) };
     let name =
@@ -64,16 +89,15 @@ pub(super) fn pull(
         match oci::read_document(&document) {
             Some(Pulled::Manifest(pulled)) => break pulled,
             Some(Pulled::Child(child)) => document = repository.child(child)?,
-            None => return Err(SourceError::Image { path: url.into(), reference: reference.to_owned() }),
+            None => return Err(SourceError::Image { path: url.into(), reference: from.to_owned() }),
         }
     };
-    let folder = path.with_extension("blobs");
     let part = |(digest, size): (Digest, u64)| -> Result<FileRange, SourceError> {
-        let path = repository.blob(digest, size, &folder)?;
+        let path = repository.blob(digest, size, folder)?;
         Ok(FileRange { digest, size, path, offset: 0 })
     };
-    let parts = pulled.blobs().map(part).collect::<Result<Vec<_>, _>>()?;
-    oci::write_pulled(path, reference, &document, &pulled, &parts).map_err(SourceError::file(path))
+    let files = pulled.blobs().map(part).collect::<Result<_, _>>()?;
+    Ok(Image { manifest: document, described: pulled, files })
 }
 
 impl Repository<'_> {

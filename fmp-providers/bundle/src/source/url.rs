@@ -26,6 +26,11 @@ pub(super) fn make(
     let mut archives: BTreeMap<&str, PathBuf> = BTreeMap::new();
     let mut files = Files::new();
     for (name, download) in downloads {
+        if let (Some(image), Some(member)) = (download.url.strip_prefix(registry::SCHEME), &download.member) {
+            let layers = registry::layers(context, image, download, &scratch.join(format!("{name}.layers")))?;
+            files.insert(name.clone(), unpack(&download.url, &layers, member, scratch.join(name.as_str()))?);
+            continue;
+        }
         let archive = match archives.get(download.url.as_str()) {
             Some(archive) => archive.clone(),
             None => fetch(context, kind, download, scratch.join(format!("download-{}", archives.len())))?,
@@ -33,7 +38,7 @@ pub(super) fn make(
         archives.insert(&download.url, archive.clone());
         let file = match &download.member {
             None => archive,
-            Some(member) => unpack(&download.url, &archive, member, scratch.join(name.as_str()))?,
+            Some(member) => unpack(&download.url, &[archive], member, scratch.join(name.as_str()))?,
         };
         files.insert(name.clone(), file);
     }
@@ -61,11 +66,12 @@ fn fetch(context: BuildContext<'_>, kind: &Kind, download: &Download, path: Path
     }
 }
 
-/// Copies the file `member` of a `tar.gz` to `path`. Only `path` is written, whatever paths the archive contains.
-fn unpack(url: &str, archive: &Path, member: &str, path: PathBuf) -> Result<PathBuf, SourceError> {
+/// Copies the file `member` to `path`, from the first `tar.gz` that has it. Only `path` is written, whatever paths the archives
+/// contain.
+fn unpack(url: &str, archives: &[PathBuf], member: &str, path: PathBuf) -> Result<PathBuf, SourceError> {
     let bare = |path: &Path| path.strip_prefix(".").map_or_else(|_| path.to_owned(), Path::to_owned);
     let wanted = bare(Path::new(member));
-    let find = || -> io::Result<bool> {
+    let find = |archive: &Path| -> io::Result<bool> {
         for entry in tar::Archive::new(GzDecoder::new(File::open(archive)?)).entries()? {
             let mut entry = entry?;
             if entry.header().entry_type().is_file() && bare(&entry.path()?) == wanted {
@@ -75,9 +81,10 @@ fn unpack(url: &str, archive: &Path, member: &str, path: PathBuf) -> Result<Path
         }
         Ok(false)
     };
-    if find().map_err(SourceError::file(archive))? {
-        Ok(path)
-    } else {
-        Err(SourceError::Member { url: url.to_owned(), member: member.to_owned() })
+    for archive in archives {
+        if find(archive).map_err(SourceError::file(archive))? {
+            return Ok(path);
+        }
     }
+    Err(SourceError::Member { url: url.to_owned(), member: member.to_owned() })
 }
