@@ -159,7 +159,7 @@ fn clock_sync(named: &FactLines<'_>, units: &Units<'_>) -> ClockSync {
     if runs(&["ntpd.service"]) { ClockSync::Unknown } else { ClockSync::Unsynchronised }
 }
 
-/// Returns the modules in `asked` that are loaded or built into the kernel. A file system that the kernel supports counts as a
+/// Returns the modules in `asked` that are loaded, installed or built into the kernel. A file system that the kernel supports counts as a
 /// module.
 fn modules(named: &FactLines<'_>, texts: &Texts<'_>, asked: &BTreeSet<String>) -> BTreeSet<String> {
     let loaded = texts.lines("/proc/modules").iter().filter_map(|line| line.split(' ').next());

@@ -250,8 +250,10 @@ for module in $modules; do
     esac
     [ ! -e "$sign" ] || printf 'module\t%s\n' "$module"
 done
+# The second list has the modules that are installed. They need not be loaded yet.
 # shellcheck disable=SC2086
-[ -z "$modules" ] || for module in $(grep -hoF -- "$(printf '/%s.ko\n' $modules)" "/lib/modules/$(uname -r)/modules.builtin" 2>/dev/null); do
+[ -z "$modules" ] || for module in $(cd "./lib/modules/$(uname -r)" 2>/dev/null &&
+    grep -hoF -- "$(printf '/%s.ko\n' $modules)" modules.builtin modules.dep 2>/dev/null); do
     module=${module#/}
     printf 'module\t%s\n' "${module%.ko}"
 done

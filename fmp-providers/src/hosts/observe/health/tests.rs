@@ -107,6 +107,22 @@ async fn observe_health(lab: &Lab, ask: HealthQuestion) -> HostHealth {
     }
 }
 
+/// `modules.dep` has a line for each installed module, with the modules that it needs (`man modules.dep`).
+#[tokio::test]
+async fn a_module_that_is_installed_need_not_be_loaded() {
+    let lab = Lab::new();
+    lab.add_program("systemctl", "case $1 in --version) echo 'systemd 252 (252.39)' ;; esac");
+    let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap();
+    let installed =
+        "kernel/net/netfilter/nft_osf.ko: kernel/net/netfilter/nfnetlink_osf.ko kernel/net/netfilter/nf_tables.ko\n";
+    lab.write_file(&format!("/lib/modules/{}/modules.dep", release.trim()), installed);
+    let ask = HostQuestions { modules: ["nft_osf", "osf"].map(str::to_owned).into(), ..HostQuestions::default() };
+    let name: NodeName = "a".parse().unwrap();
+    let questions = Questions { hosts: [(name.clone(), ask)].into(), ..Questions::default() };
+    let seen = lab.provider.observe(&lab.cx, &questions).await;
+    assert_eq!(seen.host(&name).unwrap().facts.modules, ["nft_osf".to_owned()].into());
+}
+
 /// The real `blkid` reads three files in place of the host's disks.
 #[tokio::test]
 async fn disks_with_the_same_uuid_are_found() {
