@@ -6,7 +6,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use fmp_core::{KubeVersion, bundle::Lock, spec::Environment};
+use fmp_core::{
+    KubeVersion,
+    bundle::Lock,
+    network_policies::{KERNEL_MODULE, PROGRAM as POLICY_PROGRAM},
+    spec::Environment,
+};
 use miette::{IntoDiagnostic, WrapErr};
 
 use crate::{Files, Result, replace::replace_file};
@@ -54,7 +59,10 @@ pub enum Schema {
 pub fn init(files: &Files, environment: Environment, purpose: Purpose) -> Result<Schema> {
     // The commands that need the lock report a damaged one.
     let lock = fmp_bundle::lock::read(&files.lock_path()).ok().flatten();
-    let text = text(environment, purpose, lock.as_ref().and_then(Lock::kubernetes));
+    let mut text = text(environment, purpose, lock.as_ref().and_then(Lock::kubernetes));
+    if can_enforce_policies(files, environment, lock.as_ref()) {
+        text = text.replacen("\npods = ", "\nenforce-policies = true\npods = ", 1);
+    }
     let path = &files.file;
     let mut file = match OpenOptions::new().write(true).create_new(true).open(path) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {
@@ -82,6 +90,21 @@ fn text(environment: Environment, purpose: Purpose, locked: Option<KubeVersion>)
         with_examples_as_comments(
             &with_version(locked.unwrap_or(KubeVersion::NEWEST)).replace("\"fmp-23.12\"", "\"general\""),
         )
+    }
+}
+
+/// Whether a new cluster can enforce network policies. A bundle that the user has built or described already may lack the program.
+fn can_enforce_policies(files: &Files, environment: Environment, lock: Option<&Lock>) -> bool {
+    let description = fs::read_to_string(files.file.with_file_name("bundle.toml"));
+    let has_program = lock.is_none_or(|lock| lock.entry(POLICY_PROGRAM).is_some())
+        && description.ok().is_none_or(|text| text.contains(POLICY_PROGRAM));
+    match environment {
+        // The kernels of all supported systems have the module.
+        Environment::Ssh => has_program,
+        // Containers use the kernel of this computer, and can't load its modules.
+        Environment::Local => has_program && Path::new("/sys/module").join(KERNEL_MODULE).exists(),
+        // The simulator has no traffic between pods.
+        Environment::Sim => false,
     }
 }
 

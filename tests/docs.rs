@@ -10,11 +10,12 @@ use fmp::planner::doctor::Kind;
 const PAGE: &str = include_str!("../docs/DOCTOR.md");
 
 /// The files with tests of the doctor's problems.
-const TESTS: [&str; 7] = [
+const TESTS: [&str; 8] = [
     "fmp-plan/src/doctor/tests.rs",
     "fmp-plan/src/doctor/tests/backup.rs",
     "fmp-plan/src/doctor/tests/health.rs",
     "fmp-plan/src/doctor/tests/keys.rs",
+    "fmp-plan/src/doctor/tests/policies.rs",
     "fmp-plan/src/doctor/tests/renewal.rs",
     "fmp-plan/src/doctor/tests/settings.rs",
     "tests/real/main.rs",
@@ -42,6 +43,17 @@ fn rows() -> Vec<Vec<&'static str>> {
 /// Returns all texts in backticks in a cell.
 fn quoted(cell: &str) -> impl Iterator<Item = &str> {
     cell.split('`').skip(1).step_by(2)
+}
+
+/// The tests on machines apply these files.
+#[test]
+fn the_page_about_network_policies_shows_the_examples() {
+    for name in ["no-way-out", "only-front-end"] {
+        assert!(
+            read("docs/NETWORK_POLICIES.md").contains(&read(&format!("examples/network-policies/{name}.yaml"))),
+            "{name}"
+        );
+    }
 }
 
 #[test]

@@ -20,7 +20,7 @@ use crate::bundle::Lock;
 pub const NAME: &str = "fmp-host";
 
 /// The version of the program's command line. In the bundle it is the version of the program.
-pub const VERSION: u32 = 7;
+pub const VERSION: u32 = 8;
 
 /// The first version that writes files as fast as a run needs it: `unpack --unsynced`.
 pub const UNPACKS_SINCE: u32 = 3;

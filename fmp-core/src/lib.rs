@@ -33,6 +33,7 @@ pub mod graph;
 pub mod host_program;
 pub mod manifest;
 pub mod net;
+pub mod network_policies;
 pub mod node;
 pub mod observed;
 pub mod os;

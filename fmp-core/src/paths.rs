@@ -119,6 +119,8 @@ pub mod unit {
     pub const FLANNELD: &str = "flanneld.service";
     /// The unit that loads kernel modules, sets sysctls and switches swap off.
     pub const HOST: &str = "fmp-host.service";
+    /// The unit of kube-network-policies, which enforces network policies.
+    pub const POLICIES: &str = "kube-network-policies.service";
     /// The unit of kube-proxy, which makes the addresses of Services work.
     pub const PROXY: &str = "kube-proxy.service";
     /// The unit of the registry from which nodes pull stored images.
@@ -150,6 +152,9 @@ pub const KEEPALIVED_WITH_LINK: &str = "/etc/fmp/keepalived-link.conf";
 /// The copy of the cluster's certificate authority for the load balancer. The balancer's unit writes it at each start and
 /// reload. `SELinux` lets HAProxy read files in this folder, but none in `/etc/kubernetes`.
 pub const BALANCER_AUTHORITY: &str = "/etc/fmp/haproxy-ca.crt";
+
+/// The script with the commands of the unit of kube-network-policies.
+pub const POLICIES_SCRIPT: &str = "/opt/fmp/libexec/policies.sh";
 
 /// flanneld's configuration file.
 pub const FLANNEL_CONFIG: &str = "/etc/kube-flannel/net-conf.json";
@@ -351,10 +356,14 @@ pub fn unit_file(name: &str) -> String {
 }
 
 /// Units that a node may no longer need after a change of `cluster.toml`. FMP then stops them.
+pub const REMOVABLE_UNITS: &[&str] = &[unit::BACKUP_TIMER, unit::ENTRANCE, unit::POLICIES, unit::REGISTRY];
+
+/// Some of [`REMOVABLE_UNITS`].
+#[deprecated(note = "`REMOVABLE_UNITS` has all such units")]
 pub const UNITS_OF_OPTIONAL_SECTIONS: [&str; 3] = [unit::BACKUP_TIMER, unit::ENTRANCE, unit::REGISTRY];
 
-/// Some of [`UNITS_OF_OPTIONAL_SECTIONS`].
-#[deprecated(note = "`UNITS_OF_OPTIONAL_SECTIONS` has all such units")]
+/// Some of [`REMOVABLE_UNITS`].
+#[deprecated(note = "`REMOVABLE_UNITS` has all such units")]
 pub const OPTIONAL_UNITS: [&str; 2] = [unit::ENTRANCE, unit::REGISTRY];
 
 /// Keys of resources. The id of a resource consists of a node's name and such a key.

@@ -13,6 +13,9 @@ use crate::{
 /// The UDP port of VXLAN, by which flannel connects the networks of pods.
 pub(crate) const VXLAN_PORT: u16 = 8472;
 
+/// The TCP port on the loopback interface at which kube-network-policies serves its metrics.
+pub(crate) const POLICY_METRICS_PORT: u16 = 7446;
+
 /// The ports of every cluster, each with its use.
 const ALWAYS: &[(RangeInclusive<u16>, &str)] = &[
     (22..=22, "SSH"),
@@ -33,6 +36,7 @@ pub(crate) fn on_nodes(spec: &Spec) -> Vec<(RangeInclusive<u16>, &'static str)> 
     ports.extend(direct.map(|node| one(node.ssh.port, "SSH")));
     ports.extend(spec.api_entrance.shared().map(|shared| one(shared.port, "the API's entrance")));
     ports.extend(spec.components.ingress.ports().iter().map(|port| one(*port, "the ingress controller")));
+    ports.extend(spec.enforces_policies.then(|| one(POLICY_METRICS_PORT, "the metrics of kube-network-policies")));
     match spec.network.mode {
         NetworkMode::Flannel => ports.push(one(VXLAN_PORT, "the network of pods")),
         NetworkMode::Routed | NetworkMode::External => {}

@@ -92,6 +92,7 @@ fn plan_with_release(inputs: Inputs<'_>, unread: &Unread, release: &Release) -> 
         notes: diff::notes_about_unnamed(spec, observed)
             .into_iter()
             .chain(diff::note_about_earlier_values(spec, observed))
+            .chain(note_about_policies(spec, observed))
             .collect(),
         consents: foreign.adopted.into_iter().collect(),
         budgets: budgets(spec),
@@ -287,4 +288,10 @@ impl Plan {
             (true, false) => Standing::Blocked,
         }
     }
+}
+
+/// Notes the nodes whose kernel can't enforce network policies. Their steps succeed, so a reviewer would not see it otherwise.
+fn note_about_policies(spec: &Spec, observed: &Observed) -> Option<plan::Note> {
+    let what = fmp_core::network_policies::limitation(spec, observed)?;
+    Some(plan::Note { about: "NetworkPolicies".to_owned(), what })
 }

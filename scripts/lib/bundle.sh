@@ -6,7 +6,7 @@
 bundle_lock=${FMP_LOCK:-bundle.lock}
 
 # Releases that only the checks of scripts/full need.
-rarely_used=(traefik traefik-image metallb-controller metallb-controller-image registry helm sops)
+rarely_used=(kube-network-policies traefik traefik-image metallb-controller metallb-controller-image registry helm sops)
 # Releases that the cluster of fixtures/local-7 does not need.
 unused=(
     "${rarely_used[@]}" metrics-server metrics-server-image local-path-provisioner local-path-provisioner-image

@@ -87,7 +87,8 @@ fn of_version(spec: &Spec) -> miette::Result<Lock> {
     let Some(backups) = &spec.backup else { return Ok(usual) };
     let mut lock = Lock::parse(WITH_BACKUP).into_diagnostic()?;
     lock.merge(usual);
-    if let Some(program) = lock.entry(host_program::NAME).filter(|_| backups.storage.is_some()).cloned() {
+    let needs_newest = backups.storage.is_some() || spec.enforces_policies;
+    if let Some(program) = lock.entry(host_program::NAME).filter(|_| needs_newest).cloned() {
         lock.insert(Entry { version: host_program::VERSION.to_string(), ..program });
     }
     Ok(lock)

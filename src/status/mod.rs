@@ -6,10 +6,10 @@ mod text;
 use std::{collections::BTreeSet, net::Ipv4Addr};
 
 use fmp_core::{
-    NodeName,
+    NodeName, network_policies,
     observed::{Api, EtcdMember, Fact, Host, NodeSeen, Observation, Observed},
     resource::CORDONED,
-    role::paths::unit::REGISTRY,
+    role::paths::unit::{POLICIES, REGISTRY},
     spec::{ApiEntrance, AppsEntrance, Node, Role, Spec},
 };
 use fmp_exec::run::earlier::still_running;
@@ -158,6 +158,21 @@ pub struct NodeStatus {
     pub cordoned_by_fmp: Option<bool>,
     /// The state of the registry, in the words of systemd. Only the machine that stores images has one.
     pub registry: Option<String>,
+    /// Whether the node enforces network policies. `None` if it need not, or if its host does not answer.
+    pub network_policies: Option<Enforcement>,
+}
+
+/// Whether a node enforces network policies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Enforcement {
+    /// kube-network-policies runs and has read the policies.
+    Enforced,
+    /// The program is not installed yet, is stopped, or has not read the policies.
+    NotRunning,
+    /// The node's kernel can't enforce policies.
+    Unsupported,
 }
 
 /// An address at which clients reach the API or the applications.
@@ -238,7 +253,7 @@ impl NodeStatus {
         } else {
             self.registry.as_ref().is_none_or(|state| state == "active")
         };
-        self.answers != Some(false) && does_its_work
+        self.answers != Some(false) && does_its_work && self.network_policies != Some(Enforcement::NotRunning)
     }
 
     fn of_host(spec: &Spec, observed: &Observed, name: &NodeName, node: &Node) -> Self {
@@ -249,7 +264,9 @@ impl NodeStatus {
         };
         let membership = if spec.nodes.contains_key(name) { Membership::Member } else { Membership::Leaving };
         let registry = observed.host(name).filter(|_| node.role == Role::Images).map(registry_state);
+        let has_to_enforce = spec.enforces_policies && node.role.is_of_kubernetes() && membership == Membership::Member;
         Self {
+            network_policies: observed.host(name).filter(|_| has_to_enforce).map(enforcement),
             role: Some(node.role),
             address: Some(node.address),
             answers,
@@ -273,6 +290,7 @@ impl NodeStatus {
             cordoned: None,
             cordoned_by_fmp: None,
             registry: None,
+            network_policies: None,
         }
     }
 
@@ -354,6 +372,14 @@ fn nodes(spec: &Spec, observed: &Observed) -> Vec<NodeStatus> {
 fn registry_state(host: &Host) -> String {
     let unit = host.units.get(REGISTRY).and_then(Fact::known);
     unit.map_or("not-installed", |unit| &unit.active).to_owned()
+}
+
+fn enforcement(host: &Host) -> Enforcement {
+    match host.units.get(POLICIES).and_then(Fact::known) {
+        _ if !network_policies::can_enforce(&host.facts) => Enforcement::Unsupported,
+        Some(unit) if unit.active == "active" => Enforcement::Enforced,
+        Some(_) | None => Enforcement::NotRunning,
+    }
 }
 
 fn entrances(spec: &Spec, observed: &Observed) -> Vec<Entrance> {

@@ -4,7 +4,10 @@ use std::{collections::BTreeSet, fmt};
 
 use fmp_core::{NodeName, spec::Role};
 
-use super::{ApiServers, Availability, Entrance, EntranceTarget, Etcd, Membership, NodeStatus, RunningCommand, Status};
+use super::{
+    ApiServers, Availability, Enforcement, Entrance, EntranceTarget, Etcd, Membership, NodeStatus, RunningCommand,
+    Status,
+};
 
 /// A line of the status.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,6 +57,7 @@ impl Status {
         lines.extend(self.nodes.iter().filter_map(silent_host));
         lines.extend(self.nodes.iter().filter_map(|node| node_line(node, self.api.state)));
         lines.extend(self.entrances.iter().map(entrance_line));
+        lines.extend(self.policy_lines());
         lines.extend(self.running.iter().map(|RunningCommand { node, command }| {
             Line::new(Weight::Notice, &format!("host: {node} still runs {command}, started by a run of fmp"))
         }));
@@ -61,6 +65,27 @@ impl Status {
         lines.sort_by_key(|line| line.weight);
         lines.insert(0, self.verdict(lines.iter().filter(|line| line.weight == Weight::Problem).count()));
         lines
+    }
+
+    /// One line for the nodes that enforce network policies, and one for each reason why others don't.
+    fn policy_lines(&self) -> impl Iterator<Item = Line> {
+        let line = |(state, weight): (Enforcement, Weight)| {
+            let nodes = self.nodes.iter().filter(|node| node.network_policies == Some(state));
+            let nodes: Vec<&str> = nodes.map(|node| &*node.name).collect();
+            let text = match state {
+                Enforcement::Enforced if nodes.len() == self.members().count() => "enforced on all nodes".to_owned(),
+                Enforcement::Enforced => format!("enforced on {} of {} nodes", nodes.len(), self.members().count()),
+                Enforcement::NotRunning => format!("kube-network-policies does not run on {}", nodes.join(", ")),
+                Enforcement::Unsupported => format!("not enforced, the kernel can't do it on {}", nodes.join(", ")),
+            };
+            (!nodes.is_empty()).then(|| Line::new(weight, &format!("policies: {text}")))
+        };
+        let states = [
+            (Enforcement::NotRunning, Weight::Problem),
+            (Enforcement::Unsupported, Weight::Notice),
+            (Enforcement::Enforced, Weight::Fine),
+        ];
+        states.into_iter().filter_map(line)
     }
 
     fn verdict(&self, problems: usize) -> Line {

@@ -53,3 +53,19 @@ fn a_simulated_cluster_without_a_lock_starts_at_1_29_with_a_note_and_is_upgraded
         assert!(succeeds(folder, &["status"]).contains(&format!("Ready v{}", hop[1])), "{hop:?}");
     }
 }
+
+/// A user who has built a bundle with an earlier release must get a file that works with it.
+#[test]
+fn new_clusters_enforce_policies_if_their_bundle_can() {
+    let enforces = |beside: Option<(&str, &str)>| {
+        let folder = tempfile::tempdir().unwrap();
+        beside.into_iter().for_each(|(name, text)| fs::write(folder.path().join(name), text).unwrap());
+        succeeds(folder.path(), &["init", "--environment", "ssh"]);
+        let spec = fmp::Files::from(folder.path().join("cluster.toml")).read_spec().unwrap();
+        spec.enforces_policies
+    };
+    assert!(enforces(None));
+    assert!(enforces(Some(("bundle.lock", include_str!("../../fixtures/bundle-policies.lock")))));
+    assert!(!enforces(Some(("bundle.lock", include_str!("../../fixtures/bundle.lock")))));
+    assert!(!enforces(Some(("bundle.toml", include_str!("../released/fixtures/bundle.toml")))));
+}

@@ -55,6 +55,8 @@ pub(super) const SLEEPS: &[Exception] = &[
     exception("src/cmd/status.rs", "sleep", "hosts don't report changes, so `--watch` asks them again"),
     exception("src/apply/drive.rs", "sleep", "the cluster is observed again until the API answers; with a time limit"),
     exception("fmp-core/src/role/data/host.sh", "sleep", "a network that comes late tells a shell nothing; bounded"),
+    exception("fmp-core/src/role/data/policies.sh", "sleep", "no wait: a unit without work needs a process"),
+    exception("fmp-providers/host/src/policies/mod.rs", "sleep", "an opened queue gives no signal; with a time limit"),
     exception(FENCE, "sleep", "commands of other runs don't report their end; with a time limit"),
     exception(EXTENSIONS, "sleep", "kubectl of Kubernetes 1.29 can't wait for an object to be created; bounded"),
     exception(READY, "sleep", "a server does not say when it is ready; with a time limit"),

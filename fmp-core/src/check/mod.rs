@@ -28,6 +28,7 @@ use std::{
     fmt,
 };
 
+pub use network::OF_POLICIES;
 pub use questions::{Questions, questions};
 pub use trials::{Connection, Port, ProgramRefusal, TrialResults, Trials, trials};
 pub use version::{OF_VERSION, unmaintained_version};
@@ -181,6 +182,7 @@ pub fn all(spec: &Spec, observed: &Observed) -> Vec<Finding> {
         }
     }
     findings.extend(cluster(spec, &hosts));
+    findings.extend(network::kernels(spec, observed));
     findings.extend(network::policies(spec, observed));
     findings.extend(unmaintained_version(spec, observed));
     findings.sort();

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{entrance, ports, programs};
 use crate::{
+    network_policies::KERNEL_MODULE,
     profile::{Ports, Profile},
     spec::{Role, Spec},
 };
@@ -16,8 +17,7 @@ use crate::{
 pub struct Questions {
     /// The programs to search for in root's PATH, in `/usr/sbin` and in `/sbin`.
     pub programs: BTreeSet<String>,
-    /// The kernel modules to search for. A module is available if it is loaded, built in, or found by
-    /// `modprobe --dry-run --quiet`.
+    /// The kernel modules to search for. A module is available if it is loaded, built in, or installed.
     pub modules: BTreeSet<String>,
     /// The sysctls whose values FMP needs.
     pub sysctls: BTreeSet<String>,
@@ -34,6 +34,7 @@ pub fn questions(spec: &Spec, profile: &Profile, role: Role) -> Questions {
         sysctls: profile.host.sysctls.keys().cloned().collect(),
         ports: ports::rules(&profile.host, role).map(|rule| rule.ports.clone()).chain(image_storage_ports).collect(),
     };
+    questions.modules.extend(spec.enforces_policies.then(|| KERNEL_MODULE.to_owned()));
     if let Some(shared) = entrance::virtual_addresses(spec, role) {
         questions.programs.extend(entrance::PROGRAMS.map(str::to_owned));
         questions.ports.extend(shared.port.map(|port| Ports(port..=port)));

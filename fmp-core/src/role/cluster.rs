@@ -22,6 +22,7 @@ pub(super) struct CompiledRole<'a> {
     apiserver: Option<usize>,
     node_object: Option<usize>,
     flanneld: Option<usize>,
+    policies: Option<usize>,
     /// The positions of the images that components need.
     images: Vec<usize>,
     /// The images that nodes pull from the image storage, by reference.
@@ -45,6 +46,7 @@ impl<'a> CompiledRole<'a> {
             apiserver: unit(unit::APISERVER),
             node_object: template.position(key::NODE_OBJECT),
             flanneld: unit(unit::FLANNELD),
+            policies: unit(unit::POLICIES),
             images: images.collect(),
             pulled: positions(key::image),
             stored: positions(key::stored_image),
@@ -63,6 +65,10 @@ pub(super) struct Cluster {
     /// The images of these pods, on every node where the pods may run.
     images: Vec<Added>,
     rights_of_flanneld: Vec<Added>,
+    /// The rights of kube-network-policies, and the policies of components. If these policies came later, a policy of the user
+    /// could cut the components off meanwhile.
+    before_enforcement: Vec<Added>,
+    enforcers: Vec<Added>,
     apiservers: Vec<Added>,
     node_objects: Vec<Added>,
     flannelds: Vec<Added>,
@@ -77,7 +83,9 @@ impl Cluster {
         let mut cluster = Self::default();
         for object in objects::of_cluster(common.spec, common.minor) {
             let is_for_flanneld = objects::RIGHTS_OF_FLANNELD.contains(&&*object.key);
+            let is_for_enforcers = objects::RIGHTS_OF_POLICY_READER.contains(&&*object.key);
             let added = cluster.add_object(builder, object);
+            cluster.before_enforcement.extend(is_for_enforcers.then_some(added));
             if is_for_flanneld {
                 cluster.rights_of_flanneld.push(added);
             }
@@ -94,10 +102,12 @@ impl Cluster {
     fn add_components(&mut self, builder: &mut Builder, common: &Common<'_>, components: Vec<Component>) {
         let prerequisites = components.iter().flat_map(|component| &component.prerequisites);
         let (objects, order) =
-            components::ordered(common.spec, prerequisites.chain(&common.user_objects).cloned().collect());
+            components::ordered(common.spec, prerequisites.clone().chain(&common.user_objects).cloned().collect());
         let needs_images: Vec<bool> = objects.iter().map(|object| common.images.are_needed_by(object)).collect();
+        let is_policy: Vec<bool> = prerequisites.map(|object| object.kind() == "NetworkPolicy").collect();
         let added: Vec<Added> = objects.into_iter().map(|object| self.add_object(builder, object)).collect();
         order.into_iter().for_each(|(later, earlier)| builder.needs(added[later], added[earlier]));
+        self.before_enforcement.extend(added.iter().zip(is_policy).filter_map(|(added, is)| is.then_some(*added)));
         let mut remaining = added.iter();
         for Component { prerequisites, workloads } in components {
             let prerequisites: Vec<&Added> = remaining.by_ref().take(prerequisites.len()).collect();
@@ -123,6 +133,7 @@ impl Cluster {
         self.apiservers.extend(part(role.apiserver));
         self.node_objects.extend(part(role.node_object));
         self.flannelds.extend(part(role.flanneld));
+        self.enforcers.extend(part(role.policies));
         self.images.extend(role.images.iter().map(|at| parts[*at]));
         let image = |(reference, at): &(Arc<str>, usize)| (reference.clone(), parts[*at]);
         self.pulled.extend(role.pulled.iter().map(image));
@@ -142,6 +153,9 @@ impl Cluster {
         for (reference, image) in &self.pulled {
             let stored = self.stored.get(reference).copied();
             stored.into_iter().chain(self.registry).for_each(|earlier| builder.needs(*image, earlier));
+        }
+        for object in &self.before_enforcement {
+            self.enforcers.iter().for_each(|enforcer| builder.needs(*enforcer, *object));
         }
         for right in &self.rights_of_flanneld {
             self.flannelds.iter().for_each(|flanneld| builder.needs(*flanneld, *right));

@@ -9,6 +9,7 @@ use super::{
 };
 use crate::{
     manifest,
+    network_policies::USER as POLICY_READER,
     node::Role,
     resource::{MAIN_TAINT, NodeObject, Object, label_of_taint},
     spec::{NetworkMode, SettingsVersion, Spec},
@@ -30,6 +31,10 @@ const NODE_READERS: &str = "fmp:node-readers";
 /// The keys of the roles and bindings that flanneld may have. If the cluster needs one of them, flanneld can't start without it.
 pub(super) const RIGHTS_OF_FLANNELD: [&str; 3] =
     [paths::FLANNELD_RIGHTS[1], "ClusterRole//fmp:node-readers", "ClusterRoleBinding//fmp:node-readers"];
+
+/// The keys of the role and the binding without which kube-network-policies can't start.
+pub(super) const RIGHTS_OF_POLICY_READER: [&str; 2] =
+    ["ClusterRole//fmp:network-policies", "ClusterRoleBinding//fmp:network-policies"];
 
 /// The name of the role that allows health checks without a certificate, and of the role's binding.
 pub(super) const HEALTH_ROLE: &str = "fmp:health";
@@ -65,6 +70,9 @@ pub(super) fn of_cluster(spec: &Spec, minor: &Minor) -> Vec<Object> {
         (NetworkMode::Routed | NetworkMode::Flannel, SettingsVersion::V1) => {
             objects.extend([flanneld_role(), binding(FLANNELD, FLANNELD, "User", FLANNELD)]);
         }
+    }
+    if spec.enforces_policies {
+        objects.extend([policy_reader_role(), binding(POLICY_READER, POLICY_READER, "User", POLICY_READER)]);
     }
     objects
 }
@@ -171,6 +179,16 @@ fn flanneld_role() -> Object {
 
 fn node_readers_role() -> Object {
     role(NODE_READERS, r#"[{ "apiGroups": [""], "resources": ["nodes"], "verbs": ["get", "list", "watch"] }]"#)
+}
+
+/// The role of kube-network-policies
+/// ([its rules](https://github.com/kubernetes-sigs/kube-network-policies/blob/v1.1.1/install.yaml)).
+fn policy_reader_role() -> Object {
+    let rules = r#"[
+    { "apiGroups": [""], "resources": ["namespaces", "pods"], "verbs": ["list", "watch"] },
+    { "apiGroups": ["networking.k8s.io"], "resources": ["networkpolicies"], "verbs": ["list", "watch"] }
+  ]"#;
+    role(POLICY_READER, rules)
 }
 
 /// The label of nodes that have a container runtime besides runc.

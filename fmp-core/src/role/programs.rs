@@ -11,7 +11,7 @@ use super::{
 use crate::{
     Digest,
     bundle::{Entry, Kind, Lock},
-    host_program, renewal,
+    host_program, network_policies, renewal,
     resource::{Artifact, Authority, Image, Way},
     spec::{ImageSource, NetworkMode, Role, Spec},
 };
@@ -87,6 +87,11 @@ impl Programs {
                 host_program::backup::SINCE
             };
             check_host_program(binary(lock, host_program::NAME, spec)?, needed)?;
+        }
+        if spec.enforces_policies {
+            let name = network_policies::PROGRAM;
+            artifacts.insert(name, artifact_in_store(name, binary(lock, name, spec)?));
+            check_host_program(binary(lock, host_program::NAME, spec)?, network_policies::HOST_PROGRAM_SINCE)?;
         }
         let cni = match spec.network.mode {
             NetworkMode::External => None,

@@ -158,6 +158,7 @@ pub(super) fn resolve(sink: &Sink, raw: Raw, profiles: &Profiles, beside: &Besid
         platform::check_objects(sink, wanted, platform, &raw.components.manifests, manifests);
     }
     let network = network::resolve(sink, &raw.network, &raw.nodes);
+    let enforces_policies = raw.network.enforces_policies(sink);
     let maintenance = raw.maintenance.resolve(sink, raw.workers());
     let groups = raw.groups;
     let resolved = |nodes: BTreeMap<NodeName, RawNode>| -> Option<_> {
@@ -173,6 +174,7 @@ pub(super) fn resolve(sink: &Sink, raw: Raw, profiles: &Profiles, beside: &Besid
         machines: machines?,
         settings: raw.settings?,
         network: network?,
+        enforces_policies,
         api_entrance: raw.entrances.api?.into_inner(),
         apps_entrance: raw.entrances.apps.map(RawApps::resolved)?,
         components: raw.components.resolved(manifests?)?,
@@ -213,6 +215,7 @@ fn digest(spec: &Spec) -> Digest {
         machines,
         settings,
         network,
+        enforces_policies,
         api_entrance,
         apps_entrance,
         components,
@@ -237,6 +240,9 @@ fn digest(spec: &Spec) -> Digest {
     _ = writeln!(text, "environment {}\nmachines {machines}", environment.as_str());
     settings.write_for_digest(&mut text);
     network.write_for_digest(&mut text);
+    if *enforces_policies {
+        text.push_str("network enforce-policies\n");
+    }
     api_entrance.write_for_digest(&mut text);
     apps_entrance.write_for_digest(&mut text);
     components.write_for_digest(&mut text);

@@ -268,6 +268,8 @@ pub struct Spec {
     pub settings: SettingsVersion,
     /// The address ranges of pods and Services, and how pods on different nodes reach each other.
     pub network: Network,
+    /// Whether FMP installs kube-network-policies beside its pod network.
+    pub enforces_policies: bool,
     /// How clients outside the cluster reach the API.
     pub api_entrance: ApiEntrance,
     /// How clients outside the cluster reach applications on the work nodes.

@@ -70,7 +70,7 @@ impl NetworkMode {
         <Self as VariantNames>::VARIANTS[self as usize]
     }
 
-    /// Whether the pod network may enforce network policies. flanneld does not enforce them. FMP can't know whether a
+    /// Whether the pod network itself may enforce network policies. flanneld does not enforce them. FMP can't know whether a
     /// network does that the user installed.
     pub const fn may_enforce_policies(self) -> bool {
         match self {
@@ -124,6 +124,17 @@ declare_keys! {
                 ),
             ]),
             about: "The pod network.",
+        },
+        #[read(value, values::switch)]
+        enforce_policies: bool = Key {
+            name: "enforce-policies",
+            takes: Type::Switch,
+            presence: Presence::Optional("`false`"),
+            only_for: &[],
+            example: "true",
+            change: Change::Rolling("kube-network-policies starts or stops, and no pod restarts"),
+            about: "Whether kube-network-policies enforces [NetworkPolicies](NETWORK_POLICIES.md) on every node. Policies \
+                    that exist already take effect at once. It can't be used with `mode = \"external\"`.",
         },
         #[read(value, values::range)]
         pods: Cidr = Key {
@@ -181,6 +192,20 @@ declare_keys! {
             },
             about: "The DNS domain of the cluster's own names, such as `web.shop.svc.cluster.local`.",
         },
+    }
+}
+
+impl RawNetwork {
+    /// Whether FMP enforces network policies. Reports a problem if the pod network is the user's own.
+    pub(super) fn enforces_policies(&self, sink: &Sink) -> bool {
+        let Some(wanted) = self.enforce_policies.as_ref().filter(|wanted| *wanted.get_ref()) else { return false };
+        if let Some(mode) = self.mode.as_ref().filter(|mode| *mode.get_ref() == NetworkMode::External) {
+            let message = "FMP enforces NetworkPolicies only with its own pod network";
+            let problem = Problem::new(Code::UnusedKey, message, wanted.span(), "needs `routed` or `flannel`");
+            let help = "remove `enforce-policies`, and install a pod network that enforces them";
+            sink.note(problem.with_place(mode.span(), "your own pod network").help(help));
+        }
+        true
     }
 }
 

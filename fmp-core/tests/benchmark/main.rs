@@ -27,6 +27,7 @@ settings = 2
 kind = 'ssh'
 [network]
 mode = 'flannel'
+enforce-policies = true
 [components.metrics]
 kind = 'metrics-server'
 [components.volumes]
@@ -94,7 +95,7 @@ fn items() -> Items {
 /// All files that FMP writes to the hosts. The file `roles` contains the roles that FMP creates, and their bindings.
 fn files() -> Vec<File> {
     let spec = parse("cluster.toml", CLUSTER, &Profiles::shipped()).unwrap_or_else(|problems| panic!("{problems:?}"));
-    let lock = Lock::parse(&fs::read_to_string(repository().join("fixtures/bundle.lock")).unwrap()).unwrap();
+    let lock = Lock::parse(&fs::read_to_string(repository().join("fixtures/bundle-policies.lock")).unwrap()).unwrap();
     let (mut files, mut roles) = (Vec::new(), String::new());
     for (_, _, resource) in questions_graph(&spec, &lock).unwrap().iter() {
         match resource {

@@ -5,10 +5,11 @@ use std::{collections::BTreeSet, sync::Arc};
 use fmp_core::{
     NodeName,
     graph::Desired,
+    network_policies::KERNEL_MODULE,
     resource::{KeyKind, PackageSource, Resource, Scope, Way, programs},
     role::{
         self, LowerError,
-        paths::{ENCRYPTION_KEYS, UNITS_OF_OPTIONAL_SECTIONS, UPDATES, start_record, unit::APISERVER},
+        paths::{ENCRYPTION_KEYS, REMOVABLE_UNITS, UPDATES, start_record, unit::APISERVER},
     },
     spec::{Role, Spec},
     upgrade::Route,
@@ -38,11 +39,14 @@ pub fn questions(spec: &Spec, desired: &Desired) -> Questions {
     });
     let kinds = wanted.chain(role::kinds().map(str::to_owned)).collect();
     let mut questions = Questions { kinds, ..Questions::default() };
+    let removable_units = || REMOVABLE_UNITS.iter().copied().map(Arc::from);
     for (name, node) in &spec.nodes {
         // Units that an earlier cluster.toml wanted are asked for too, since they have to be stopped.
-        let units = UNITS_OF_OPTIONAL_SECTIONS.map(Arc::from).into();
+        let units = removable_units().collect();
         let mut host = HostQuestions { main: node.role == Role::Main, units, ..HostQuestions::default() };
         host.ask_for_text(UPDATES);
+        // A plan notes the nodes that can't enforce policies.
+        host.modules.extend(spec.enforces_policies.then(|| KERNEL_MODULE.to_owned()));
         if host.main {
             files_about_keys(spec).for_each(|path| host.ask_for_text(path));
         }
@@ -50,7 +54,7 @@ pub fn questions(spec: &Spec, desired: &Desired) -> Questions {
     }
     // A node that leaves the cluster is asked for all units of FMP, since it may have had any role.
     let wanted = desired.iter().filter_map(|(_, _, resource)| resource.unit().map(|unit| unit.name.clone()));
-    let units: BTreeSet<Arc<str>> = wanted.chain(UNITS_OF_OPTIONAL_SECTIONS.map(Arc::from)).collect();
+    let units: BTreeSet<Arc<str>> = wanted.chain(removable_units()).collect();
     for name in spec.retired.keys() {
         // This machine may have the last copy of a key that has encrypted a Secret.
         let named = spec.keys.named(KeyKind::Encryption).is_some();

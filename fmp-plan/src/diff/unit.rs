@@ -10,7 +10,7 @@ use fmp_core::{
     resource::{Effect, Input, Resource, ResourceId, Scope, Unit},
     role::paths::{
         key,
-        unit::{CONTAINERD, ENTRANCE, PROXY},
+        unit::{CONTAINERD, ENTRANCE, POLICIES, PROXY},
         unit_file,
     },
 };
@@ -215,7 +215,7 @@ fn needed_effect(
     if changed.iter().any(|input| matches!(input, Resource::NodeObject(_))) {
         match &*wanted.name {
             name if UNITS_THAT_WRITE_THEIR_NODE.contains(&name) => all.push((Effect::Restart, Reason::NodeDeleted)),
-            PROXY => all.push((Effect::Restart, Reason::EtcdMayBeNew)),
+            POLICIES | PROXY => all.push((Effect::Restart, Reason::EtcdMayBeNew)),
             _ => {}
         }
     }

@@ -4,7 +4,7 @@ use fmp_core::{
     Finding, NodeName, Severity,
     check::CLUSTER,
     observed::{Fact, Host},
-    role::paths::unit::{ENTRANCE, REGISTRY},
+    role::paths::unit::{ENTRANCE, POLICIES, REGISTRY},
     spec::{Role, Spec},
 };
 
@@ -97,6 +97,7 @@ fn is_wanted(spec: &Spec, name: &NodeName, unit: &str) -> bool {
         (ENTRANCE, Some(Role::Main)) => spec.api_entrance.shared().is_some(),
         (ENTRANCE, Some(Role::Work)) => spec.apps_entrance.shared().is_some(),
         (ENTRANCE, _) => false,
+        (POLICIES, _) => spec.enforces_policies,
         (REGISTRY, role) => role == Some(Role::Images),
         _ => true,
     }

@@ -18,6 +18,7 @@ mod names;
 mod network;
 mod node;
 mod pods;
+mod policies;
 mod services;
 mod settings;
 #[cfg(test)]
@@ -231,6 +232,7 @@ fn find_problems(spec: &Spec, observed: &Observed, details: &Details, plan: &Pla
     problems.extend(keys::problems(&cluster));
     problems.extend(services::problems(&cluster));
     problems.extend(settings::problems(&cluster));
+    problems.extend(policies::problems(&cluster));
     problems.extend(leases::controller_problems(&cluster));
     problems.extend(names::problems(&cluster));
     problems.extend(network::mtu_problems(&cluster));
@@ -245,6 +247,7 @@ fn find_problems(spec: &Spec, observed: &Observed, details: &Details, plan: &Pla
         node_problems.extend(unseen::of_host(&cluster, name));
         node_problems.extend(node::problems(&cluster, name, &node_problems));
         problems.extend(node_problems);
+        problems.extend(policies::of_node(&cluster, name));
     }
     problems.extend(waiting::problems(&cluster, &problems));
     problems.sort_by(|a, b| b.severity.cmp(&a.severity).then_with(|| sort_key(a).cmp(&sort_key(b))));

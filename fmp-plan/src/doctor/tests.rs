@@ -3,6 +3,7 @@
 mod backup;
 mod health;
 mod keys;
+mod policies;
 mod renewal;
 mod settings;
 

@@ -13,7 +13,7 @@ use fmp_core::{
     resource::{Authority, Resource},
     role::paths::{
         FLANNELD_RIGHTS,
-        unit::{APISERVER, CONTROLLER_MANAGER, ENTRANCE, FLANNELD, KUBELET},
+        unit::{APISERVER, CONTROLLER_MANAGER, ENTRANCE, FLANNELD, KUBELET, POLICIES},
     },
     spec::Role,
 };
@@ -61,6 +61,7 @@ pub(super) fn connect(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle], d
     delete_contents_first(drafts);
     delete_after_jobs(drafts);
     delete_unused_rights(drafts);
+    delete_policies_last(drafts);
     delete_keys_last(drafts);
     encrypt_secrets_last(drafts);
     forget_authorities_last(drafts);
@@ -275,6 +276,15 @@ fn delete_unused_rights(drafts: &mut Drafts) {
     let deletes =
         |step: &Step| matches!(&step.action, Action::DeleteObject { key, .. } if FLANNELD_RIGHTS.contains(&&**key));
     put_after(drafts, deletes, |step| step.action.starts() == Some(FLANNELD));
+}
+
+/// Deletes network policies only after kube-network-policies has stopped for good. Otherwise the remaining policies of the user
+/// could cut FMP's components off meanwhile.
+fn delete_policies_last(drafts: &mut Drafts) {
+    let deletes =
+        |step: &Step| matches!(&step.action, Action::DeleteObject { key, .. } if key.starts_with("NetworkPolicy/"));
+    let stops = |step: &Step| matches!(&step.action, Action::StopUnits { units } if *units == [POLICIES.into()]);
+    put_after(drafts, deletes, stops);
 }
 
 /// Deletes dropped keys only after all units have started without them. If a unit does not start, the keys are still there.

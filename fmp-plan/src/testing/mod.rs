@@ -243,6 +243,16 @@ impl Lab {
         Self::of(parsed_spec(&text), Lock::parse(include_str!("../../../fixtures/bundle-backup.lock")).unwrap())
     }
 
+    /// A cluster in which everything is as wanted, and whose nodes enforce network policies.
+    pub(crate) fn enforcing(mains: u8, works: u16) -> Self {
+        let spec = Spec { enforces_policies: true, ..spec(mains, works, &[]) };
+        let mut lab = Self::of(spec, Lock::parse(include_str!("../../../fixtures/bundle-policies.lock")).unwrap());
+        for name in lab.spec.nodes.clone().keys() {
+            lab.host(name.as_str()).facts.modules.insert(fmp_core::network_policies::KERNEL_MODULE.to_owned());
+        }
+        lab
+    }
+
     /// A cluster in which everything is as wanted by a `cluster.toml` that `change` has edited.
     pub(crate) fn settled_as(mains: u8, works: u16, change: impl FnOnce(&mut Spec)) -> Self {
         let mut spec = spec(mains, works, &[]);

@@ -16,6 +16,7 @@ mod dry_run;
 mod encrypt;
 mod kubeconfig;
 mod place;
+mod policies;
 mod read;
 mod relay;
 mod renew;
@@ -76,6 +77,10 @@ fmp-host read --kubeconfig FILE [--server URL] [--seconds N]
     Reads from the API. Standard input is a JSON map of requests: {\"objects\": [PATH…]}, {\"first\": PATH} or
     {\"text\": [URL, PATH]}. The answer has the content of Secrets hidden. No request takes longer than N seconds (3).
 
+fmp-host policies [--suspend | --remove | --seconds N]
+    Says whether kube-network-policies enforces NetworkPolicies on this host. `--seconds` waits up to N seconds until it does.
+    `--suspend` lets its rules accept all packets until the program writes them again. `--remove` deletes its rules.
+
 fmp-host version
     Prints the version of this command line.
 
@@ -106,6 +111,7 @@ fn run(words: impl Iterator<Item = std::ffi::OsString>) -> Result<Exit, Problem>
         Some("renew") => renew::run(arguments),
         Some("backup") => backup::run(arguments),
         Some("encrypt") => encrypt::run(arguments),
+        Some("policies") => policies::run(arguments),
         Some("read") => read::run(arguments),
         Some("version") => {
             arguments.end()?;

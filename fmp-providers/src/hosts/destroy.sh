@@ -101,6 +101,9 @@ if [ -n "$units" ]; then
     systemctl reset-failed $units 2>/dev/null
 fi
 
+# The signal above may have ended this command too. The rules of kube-network-policies would then drop packets until the next boot.
+! has_run kube-network-policies.service || [ ! -f ./opt/fmp/libexec/policies.sh ] || sh ./opt/fmp/libexec/policies.sh stopped >/dev/null || exit 1
+
 # Nothing but its timer starts this unit, so the ledger does not name it.
 ! has_run fmp-backup.timer || systemctl stop fmp-backup.service || exit 1
 # It exists only while it stores a backup in a bucket.

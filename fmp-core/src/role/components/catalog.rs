@@ -29,6 +29,8 @@ const AUTHORITIES: &str = "fmp.io/authorities";
 /// A component that FMP can install.
 pub(super) struct ComponentSource {
     files: LazyLock<Files>,
+    /// The network policies of the component's pods. Only clusters that enforce policies get them.
+    policies: LazyLock<Files>,
     /// Whether a cluster with this specification gets the component.
     is_wanted: fn(&Spec) -> bool,
     /// Writes the cluster's settings into the component's manifests.
@@ -56,16 +58,19 @@ macro_rules! files {
 static COMPONENTS: [ComponentSource; 6] = [
     ComponentSource {
         files: files!("coredns": "access", "coredns"),
+        policies: files!("coredns": "policy"),
         is_wanted: |spec| matches!(spec.components.dns, Dns::Coredns { .. }),
         edit: coredns,
     },
     ComponentSource {
         files: files!("metrics-server": "access", "metrics-server"),
+        policies: files!("metrics-server": "policy"),
         is_wanted: |spec| spec.components.metrics == Metrics::MetricsServer,
         edit: |_, _| {},
     },
     ComponentSource {
         files: files!("local-path-provisioner": "access", "local-path-provisioner", "storage-class", "helper-pod"),
+        policies: files!("local-path-provisioner": "policy"),
         is_wanted: |spec| has_volumes(spec) && spec.settings == SettingsVersion::V1,
         edit: local_path,
     },
@@ -74,16 +79,19 @@ static COMPONENTS: [ComponentSource; 6] = [
             "local-path-provisioner":
             "settings-2/access", "settings-2/local-path-provisioner", "storage-class", "helper-pod"
         ),
+        policies: files!("local-path-provisioner": "policy", "settings-2/policy"),
         is_wanted: |spec| has_volumes(spec) && spec.settings >= SettingsVersion::V2,
         edit: local_path,
     },
     ComponentSource {
         files: files!("traefik": "access", "traefik"),
+        policies: files!("traefik": "policy"),
         is_wanted: |spec| spec.components.ingress == Ingress::Traefik,
         edit: traefik,
     },
     ComponentSource {
         files: files!("metallb": "access", "kinds", "controller"),
+        policies: files!("metallb": "policy"),
         is_wanted: |spec| !spec.apps_entrance.services().is_empty(),
         edit: metallb,
     },
@@ -136,6 +144,9 @@ impl ComponentSource {
             }
         }
         (self.edit)(spec, &mut all);
+        if spec.enforces_policies {
+            all.extend(self.policies.manifests.clone());
+        }
         let (workloads, prerequisites) =
             all.values().map(Manifest::object).partition(|object| is_workload(object.kind()));
         Component { prerequisites, workloads }

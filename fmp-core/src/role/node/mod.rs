@@ -6,6 +6,7 @@ mod containerd;
 mod flannel;
 mod host;
 mod kubelet;
+mod policies;
 mod proxy;
 pub(super) mod volume;
 
@@ -42,6 +43,9 @@ pub(super) fn add<'a>(recipe: &mut Recipe<'a>, common: &'a Common<'_>, role: Rol
     match common.spec.network.mode {
         NetworkMode::External => {}
         NetworkMode::Routed | NetworkMode::Flannel => flannel::add(recipe, common),
+    }
+    if common.spec.enforces_policies {
+        policies::add(recipe, common);
     }
 }
 

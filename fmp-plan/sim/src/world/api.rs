@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) use fmp_core::paths::unit::{APISERVER, CONTAINERD, FLANNELD, KUBELET, PROXY};
+pub(crate) use fmp_core::paths::unit::{APISERVER, CONTAINERD, FLANNELD, KUBELET, POLICIES, PROXY};
 use fmp_core::{
     NodeName,
     observed::{Api, Fact, KeyUses, NodeSeen, ObjectSeen},
@@ -15,7 +15,7 @@ use super::{World, balancer, host::Host};
 
 /// The units on all nodes that wait for changes in the API. The controllers on mains do so too, but they restart by themselves when
 /// their Lease is gone.
-const CLIENTS_THAT_WATCH: [&str; 3] = [FLANNELD, KUBELET, PROXY];
+const CLIENTS_THAT_WATCH: [&str; 4] = [FLANNELD, KUBELET, POLICIES, PROXY];
 
 impl World {
     pub(crate) fn has_api_with_quorum(&self, host: &Host, quorum: Option<u8>) -> bool {

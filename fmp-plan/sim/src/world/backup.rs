@@ -8,7 +8,7 @@ use fmp_core::{
     observed::{NodeSeen, ObjectSeen},
     paths::{
         ETCD_BORN, MACHINE_ID, etcd_note, etcd_note_text, key,
-        unit::{FLANNELD, KUBELET, PROXY},
+        unit::{FLANNELD, KUBELET, POLICIES, PROXY},
     },
     resource::Holding,
 };
@@ -108,7 +108,7 @@ impl World {
         self.managers.clone_from(&saved.managers);
         self.drained.clone_from(&saved.drained);
         for host in self.hosts.values_mut().filter(|host| host.cluster_id().is_some()) {
-            [FLANNELD, PROXY, KUBELET].into_iter().for_each(|unit| host.forget_inputs(unit));
+            [FLANNELD, POLICIES, PROXY, KUBELET].into_iter().for_each(|unit| host.forget_inputs(unit));
         }
         self.settle();
     }

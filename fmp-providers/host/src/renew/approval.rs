@@ -13,6 +13,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use fmp_core::{
     applied,
     host_program::{Problem, ProblemKind},
+    network_policies::USER as POLICY_READER,
     tree::Tree,
 };
 use fmp_pki::CertificateSubject;
@@ -35,7 +36,7 @@ pub(super) const KUBELET_CLIENTS: &str = "kubernetes.io/kube-apiserver-client-ku
 pub(super) const KUBELET_SERVERS: &str = "kubernetes.io/kubelet-serving";
 pub(super) const CLIENTS: &str = "kubernetes.io/kube-apiserver-client";
 
-/// The only client besides the kubelet that has a certificate on work nodes.
+/// The client besides the kubelet that has a certificate on every work node.
 const KUBE_PROXY: &str = "system:kube-proxy";
 
 /// The group of all kubelets.
@@ -119,14 +120,16 @@ impl Cluster {
             organizations: group.map(str::to_owned).into_iter().collect(),
             names,
         };
+        let pem = STANDARD.decode(word(&spec["request"])).map_err(|error| error.to_string())?;
+        let asked = fmp_pki::read_request(&String::from_utf8_lossy(&pem)).map_err(|error| error.to_string())?;
         let expected = match signer {
             KUBELET_CLIENTS => subject(user, Some(NODES), BTreeSet::new()),
             KUBELET_SERVERS => subject(user, Some(NODES), self.names_if_its_own(node)?),
+            // This user has rights only in clusters in which every node has its certificate.
+            CLIENTS if asked.common_name == POLICY_READER => subject(POLICY_READER, None, BTreeSet::new()),
             CLIENTS => subject(KUBE_PROXY, None, BTreeSet::new()),
             other => return Err(format!("nodes need no certificate of {other}")),
         };
-        let pem = STANDARD.decode(word(&spec["request"])).map_err(|error| error.to_string())?;
-        let asked = fmp_pki::read_request(&String::from_utf8_lossy(&pem)).map_err(|error| error.to_string())?;
         if asked != expected {
             return Err(format!("{user} requests {asked:?}, but is only allowed {expected:?}"));
         }
@@ -248,6 +251,7 @@ mod tests {
         assert_eq!(answer(WORK, KUBELET_CLIENTS, WORK, Some(NODES), &[]), Ok(()));
         assert_eq!(answer(WORK, KUBELET_SERVERS, WORK, Some(NODES), &["DNS:work-1", "IP:10.0.0.21"]), Ok(()));
         assert_eq!(answer(WORK, CLIENTS, KUBE_PROXY, None, &[]), Ok(()));
+        assert_eq!(answer(WORK, CLIENTS, POLICY_READER, None, &[]), Ok(()));
     }
 
     #[test]
@@ -257,6 +261,7 @@ mod tests {
             (WORK, KUBELET_CLIENTS, "system:node:work-2", Some(NODES), &[][..]),
             (WORK, KUBELET_CLIENTS, WORK, Some("system:masters"), &[]),
             (WORK, CLIENTS, "kubernetes-admin", None, &[]),
+            (WORK, CLIENTS, POLICY_READER, Some("system:masters"), &[]),
             (WORK, CLIENTS, KUBE_PROXY, Some("system:masters"), &[]),
             (WORK, "kubernetes.io/legacy-unknown", WORK, Some(NODES), &[]),
             (WORK, KUBELET_SERVERS, WORK, Some(NODES), &["DNS:work-1", "IP:10.0.0.22"]),

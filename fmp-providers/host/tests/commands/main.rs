@@ -61,6 +61,7 @@ impl Output {
 fn commands_and_arguments_of_newer_versions_are_refused_before_anything_is_done() {
     for arguments in [
         "rotate",
+        "policies --suspend --remove",
         "renew --config /none --kubeconfig /none --force",
         "apply --kubeconfig /none --dry-run",
         "unpack --to /none --digest x",

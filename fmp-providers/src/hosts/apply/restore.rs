@@ -11,7 +11,7 @@ use fmp_core::{
     bundle::Entry,
     paths::{
         STAMPS, etcd_note, etcd_note_text, key, store_path,
-        unit::{FLANNELD, KUBELET, PROXY},
+        unit::{FLANNELD, KUBELET, POLICIES, PROXY},
     },
     resource::Trust,
 };
@@ -45,7 +45,7 @@ const NOTE: &str = r#"lock; begin; note "$1" file absent "file $2"; keep_notes; 
 const ORIGIN: &str = "/var/lib/fmp/etcd-restored";
 
 /// The units on every node that cache objects of the API.
-const API_CLIENTS: [&str; 3] = [FLANNELD, PROXY, KUBELET];
+const API_CLIENTS: [&str; 4] = [FLANNELD, POLICIES, PROXY, KUBELET];
 
 /// The restore that has made the etcd data of a main.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -83,6 +83,12 @@ pub(super) fn read(sections: &Sections<'_>, ask: &HealthQuestion, now: i64) -> R
     })
 }
 
+/// Whether the host enforces network policies, as `fmp-host policies` says. `None` if the host did not answer this.
+pub(super) fn enforces_policies(sections: &Sections<'_>) -> Option<bool> {
+    let answer = sections.lines("health").find_map(|line| line.strip_prefix("policies\t"))?;
+    serde_json::from_str::<serde_json::Value>(answer).ok()?["enforced"].as_bool()
+}
+
 /// The lines `WORD<tab>VALUE` of the section `health`.
 struct HealthLines<'a>(Vec<(&'a str, &'a str)>);
 

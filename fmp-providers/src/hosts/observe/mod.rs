@@ -25,7 +25,7 @@ use std::{
 
 use fmp_core::{
     NodeName,
-    observed::{Fact, Host, Observation, Observed},
+    observed::{Details, Fact, Host, Observation, Observed},
     profile::Directories,
 };
 use fmp_exec::provider::{HostQuestions, Questions};
@@ -89,8 +89,12 @@ pub(super) async fn observe(
     }
     let mains: Vec<_> = managed.iter().filter(|(node, host)| host.main && ask.hosts.contains_key(*node)).collect();
     let (answers, seen) = tokio::join!(probes.join_all(), cluster::observe(&mains, ask, program));
-    let mut other_keys = BTreeMap::new();
+    let (mut other_keys, mut details) = (BTreeMap::new(), Details::default());
     for (node, answer) in answers {
+        let answer = answer.map(|(host, enforces_policies)| {
+            details.enforces_policies.extend(enforces_policies.map(|enforces| (node.clone(), enforces)));
+            host
+        });
         if let Err(error) = &answer
             && error.is_another_key()
         {
@@ -102,6 +106,7 @@ pub(super) async fn observe(
     let observed =
         Observed { now: unix_ms() / 1000, machines: not_asked(), hosts, other_keys, etcd: seen.etcd, api: seen.api };
     let mut observation = Observation::from(observed);
+    observation.details = details;
     observation.details.etcd_versions = seen.etcd_versions;
     observation
 }
@@ -116,14 +121,14 @@ impl ObserveError {
     }
 }
 
-/// Observes one host. The probe fails after the time `deadline`.
+/// Observes one host. Returns the host, and whether it enforces network policies. The probe fails after the time `deadline`.
 async fn probe(
     transport: &dyn Transport,
     ask: &HostQuestions,
     directories: &Directories,
     (redaction, deep): (&Redaction<'_>, bool),
     deadline: Duration,
-) -> Result<Host, ObserveError> {
+) -> Result<(Host, Option<bool>), ObserveError> {
     let script = ask::script(ask, directories, redaction.nonce(), deep);
     let begun = unix_ms();
     let run = transport.run("sh", &["-c", r#"eval "$(cat)""#], Input::Bytes(script.into_bytes()));
@@ -133,7 +138,9 @@ async fn probe(
     }
     // If this computer's clock was set back during the probe, the range contains only the time of the question.
     let asked = begun..=unix_ms().max(begun);
-    Ok(answer::read(&output.text(), ask, &asked, redaction)?)
+    let text = output.text();
+    let health = ask.health.as_ref().map(|_| sections::Sections::parse(&text)).transpose()?;
+    Ok((answer::read(&text, ask, &asked, redaction)?, health.as_ref().and_then(health::enforces_policies)))
 }
 
 /// Returns the time of this computer's clock, in milliseconds since 1970.

@@ -1,0 +1,33 @@
+#!/bin/sh
+# The commands of the unit of kube-network-policies: `run PROGRAM ARGUMENT…`, `started` and `stopped`. FMP itself asks for `state`.
+set -u
+
+is_supported() {
+    modprobe -q "$module" 2>/dev/null || [ -d "/sys/module/$module" ] ||
+        grep -qsF "/$module.ko" "/lib/modules/$(uname -r)/modules.builtin"
+}
+
+case $1 in
+    run)
+        shift
+        if ! is_supported; then
+            # The program would try again every second. The unit stays active, so that the rest of the node is set up.
+            echo "the kernel has no module $module, so NetworkPolicies are not enforced on this node"
+            exec sleep infinity
+        fi
+        # Without the first module the program can't mark a connection as accepted, and would drop the answers. It would load the
+        # second one only after it has written its rules, which drop packets meanwhile.
+        modprobe -qa nf_conntrack_netlink nfnetlink_queue 2>/dev/null
+        exec "$@"
+        ;;
+    started)
+        # The unit becomes active only when the program has read all policies and enforces them.
+        ! is_supported || exec "$host_program" policies --seconds 120
+        ;;
+    stopped)
+        "$host_program" policies --suspend >/dev/null
+        # FMP disables the unit before it stops it for good.
+        systemctl --quiet is-enabled "$unit" 2>/dev/null || exec "$host_program" policies --remove
+        ;;
+    state) exec "$host_program" policies ;;
+esac
