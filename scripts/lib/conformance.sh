@@ -1,7 +1,10 @@
 # Runs Kubernetes' conformance tests on a new cluster of seven machines, with the Kubernetes of bundle.lock. Specs that fail are
 # repeated alone. The reports are in target/conformance/VERSION.
 #
-# FMP_FOCUS chooses other specs, by a regular expression. FMP_KEEP=1 keeps the machines.
+# With the argument `network-policies` it runs the specs `Netpol` instead, on two virtual machines. Their reports are in the
+# subfolder of that name.
+#
+# FMP_FOCUS chooses other specs, by a regular expression. FMP_SPECS_MINUTES limits their time. FMP_KEEP=1 keeps the machines.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 . scripts/lib/prerequisites.sh
@@ -16,6 +19,14 @@ in_network=(nsenter "--net=/run/netns/fmp-$cluster")
 sample_version=1.29.15
 # How many specs run at the same time. Most of them wait more than they compute.
 processes=6
+focus='\[Conformance\]'
+minutes=300
+reports=$work
+nodes=
+if [[ ${1-} == network-policies ]]; then
+    # Emulated processors need minutes for one spec, and probes would time out beside another spec.
+    processes=1 focus=Netpol minutes=480 reports=$work/$1 nodes=fixtures/real/policies/cluster.toml
+fi
 # The address of this computer in the network of the machines, and a port for the registry of the tests.
 registry=198.18.0.1:5000
 # Specs that need an image which can't be built here, each after its reason.
@@ -77,7 +88,11 @@ clean_up() {
 
 create_cluster() {
     rm --force "$work/cluster.toml"
-    fmp init >/dev/null
+    if [[ -n $nodes ]]; then
+        sed "s/^kubernetes = .*/kubernetes = \"$version\"/" "$nodes" >"$work/cluster.toml"
+    else
+        fmp init >/dev/null
+    fi
     sed --in-place "s/\"fmp-local\"/\"$cluster\"/" "$work/cluster.toml"
     trap clean_up EXIT
     fmp apply --yes >"$work/apply.log" 2>&1 || die "the cluster was not created; see $work/apply.log"
@@ -92,19 +107,19 @@ create_cluster() {
 specs() {
     local report=$1
     shift
-    "${in_network[@]}" "$work/bin/ginkgo" --no-color --silence-skips --fail-on-empty -v --timeout=5h \
-        "--output-dir=$work" "--junit-report=$report.xml" "$@" "$work/bin/e2e.test" -- \
-        --kubeconfig "$work/kubeconfig" --kubectl-path "$work/bin/kubectl" --provider skeleton >"$work/$report.log" 2>&1 || {
-        tail -n 8 "$work/$report.log"
+    "${in_network[@]}" "$work/bin/ginkgo" --no-color --silence-skips --fail-on-empty -v "--timeout=${FMP_SPECS_MINUTES:-$minutes}m" \
+        "--output-dir=$reports" "--junit-report=$report.xml" "$@" "$work/bin/e2e.test" -- \
+        --kubeconfig "$work/kubeconfig" --kubectl-path "$work/bin/kubectl" --provider skeleton >"$reports/$report.log" 2>&1 || {
+        tail -n 8 "$reports/$report.log"
         return 1
     }
-    tail -n 6 "$work/$report.log"
+    tail -n 6 "$reports/$report.log"
 }
 
 # failed_specs REPORT: prints a regular expression for each spec that failed. The labels at the end of its name are left out,
 # and each character with a special meaning becomes a dot.
 failed_specs() {
-    sed -n 's/.*<testcase name="\[It\] \([^"]*\)" .* status="\(failed\|panicked\|timedout\)".*/\1/p' "$work/$1.xml" |
+    sed -n 's/.*<testcase name="\[It\] \([^"]*\)" .* status="\(failed\|panicked\|timedout\)".*/\1/p' "$reports/$1.xml" |
         sed 's/ \[[^]]*\]$//; s/&[#a-z0-9]*;/./g; s/[^A-Za-z0-9 ]/./g'
 }
 
@@ -112,16 +127,16 @@ need_machines
 need_sources
 install_packages $(packages_for curl:curl dig:bind9-dnsutils nc.openbsd:netcat-openbsd ssh:openssh-client)
 cargo test --quiet --workspace --test real --no-run
-mkdir -p "$work/bin"
+mkdir -p "$work/bin" "$reports"
 say "building the tests of Kubernetes $version"
 [[ -x $work/bin/kubectl ]] || build_tests
 sources=$(module_field "$version" Dir)/test/images
 make_images
 say "creating the cluster"
 create_cluster
-say "running the specs; $work/all.log shows how far they are"
+say "running the specs; $reports/all.log shows how far they are"
 printf 'skipped: %s\n' "${skipped[@]}"
-! specs all "--procs=$processes" "--focus=${FMP_FOCUS:-\[Conformance\]}" "${skipped[@]/#/--skip=}" || exit 0
+! specs all "--procs=$processes" "--focus=${FMP_FOCUS:-$focus}" "${skipped[@]/#/--skip=}" || exit 0
 failed=$(failed_specs all)
 [[ -n $failed ]] || die "the tests have failed outside of a spec"
 say "repeating $(wc --lines <<<"$failed") specs alone"

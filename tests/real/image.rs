@@ -19,13 +19,20 @@ printf 'Content-Type: text/plain\n\n%s %s\n' "$(busybox hostname)" "${HTTP_X_FOR
 /// Returns a docker-archive with busybox's web server, in a form that containerd can import.
 pub(crate) fn archive(busybox: &Path) -> Vec<u8> {
     let program = fs::read(busybox).expect("busybox can be read");
-    let layer = packed(&[("bin/busybox", &program, 0o755), ("www/cgi-bin/who", WHO.as_bytes(), 0o755)]);
+    let address = format!("0.0.0.0:{PORT}");
+    let command = ["/bin/busybox", "httpd", "-f", "-vv", "-h", "/www", "-p", &address];
+    of_files(REFERENCE, &command, &[("bin/busybox", &program, 0o755), ("www/cgi-bin/who", WHO.as_bytes(), 0o755)])
+}
+
+/// Returns a docker-archive of an image with one layer. Each file is given by its path, its content and its mode.
+pub(crate) fn of_files(reference: &str, command: &[&str], files: &[(&str, &[u8], u32)]) -> Vec<u8> {
+    let layer = packed(files);
     let layer_digest = Digest::of(&layer);
     let config = serde_json::json!({
         "architecture": "amd64",
         "os": "linux",
         "config": {
-            "Entrypoint": ["/bin/busybox", "httpd", "-f", "-vv", "-h", "/www", "-p", format!("0.0.0.0:{PORT}")],
+            "Entrypoint": command,
             "Env": ["PATH=/bin"],
         },
         "rootfs": { "type": "layers", "diff_ids": [layer_digest.to_string()] },
@@ -33,7 +40,7 @@ pub(crate) fn archive(busybox: &Path) -> Vec<u8> {
     let config = config.to_string().into_bytes();
     let config_name = format!("{}.json", Digest::of(&config).hex());
     let layer_name = format!("{}/layer.tar", layer_digest.hex());
-    let manifest = serde_json::json!([{ "Config": config_name, "RepoTags": [REFERENCE], "Layers": [layer_name] }]);
+    let manifest = serde_json::json!([{ "Config": config_name, "RepoTags": [reference], "Layers": [layer_name] }]);
     let manifest = manifest.to_string().into_bytes();
     packed(&[(&config_name, &config, 0o644), (&layer_name, &layer, 0o644), ("manifest.json", &manifest, 0o644)])
 }

@@ -39,6 +39,7 @@ mod manifests;
 mod objects;
 mod packages;
 mod places;
+mod policies;
 mod power;
 mod rebirth;
 mod registry;
@@ -140,8 +141,15 @@ const CHECKS: &[Check] = &[
     Check { name: "real_full_packages", begin: Begin::InSync, minutes: 30, run: packages::run },
     Check { name: "real_full_used_hosts", begin: Begin::InSync, minutes: 30, run: used_hosts::run },
     Check { name: "real_full_ssh", begin: Begin::InSync, minutes: 30, run: ssh::run },
+    Check {
+        name: "real_full_policies_on_containers",
+        begin: Begin::InSync,
+        minutes: 20,
+        run: policies::run_on_containers,
+    },
     Check { name: "real_full_vxlan", begin: Begin::Nothing, minutes: 15, run: vxlan::run },
     Check { name: "real_full_vm", begin: Begin::Nothing, minutes: 60, run: vm::run },
+    Check { name: "real_full_network_policies", begin: Begin::Nothing, minutes: 90, run: policies::run },
     Check { name: "real_full_disk", begin: Begin::Nothing, minutes: 60, run: vm::run_with_one_disk },
     Check { name: "real_full_platform", begin: Begin::Nothing, minutes: 60, run: standin::run },
     // This check must be the last one, because it leaves no cluster behind.

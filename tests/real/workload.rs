@@ -50,7 +50,7 @@ pub(crate) fn deploy(lab: &Lab) {
     let archive = image::archive(&busybox);
     thread::scope(|scope| {
         for node in WORKS {
-            scope.spawn(|| import(lab, node, archive.clone()));
+            scope.spawn(|| import(lab, node, image::REFERENCE, archive.clone()));
         }
     });
     lab.kubectl_reading(&fixture("real/workload.yaml"), &["apply", "-f", "-"]);
@@ -59,13 +59,13 @@ pub(crate) fn deploy(lab: &Lab) {
 
 /// Imports the image of the test's web server on `node`, without creating a pod.
 pub(crate) fn import_test_image(lab: &Lab, node: &str) {
-    import(lab, node, image::archive(&static_busybox(lab)));
+    import(lab, node, image::REFERENCE, image::archive(&static_busybox(lab)));
 }
 
-fn import(lab: &Lab, node: &str, archive: Vec<u8>) {
+/// Imports the image `reference` from an archive on `node`, unless the node has it.
+pub(crate) fn import(lab: &Lab, node: &str, reference: &str, archive: Vec<u8>) {
     let script = format!(
-        "cat >/run/who.tar; /opt/fmp/bin/*/ctr -n k8s.io images ls -q | grep -qx {0} || /opt/fmp/bin/*/ctr -n k8s.io images import /run/who.tar; rm /run/who.tar",
-        image::REFERENCE
+        "cat >/run/who.tar; /opt/fmp/bin/*/ctr -n k8s.io images ls -q | grep -qx {reference} || /opt/fmp/bin/*/ctr -n k8s.io images import /run/who.tar; rm /run/who.tar"
     );
     let output = lab.ask(node, &script, Input::from(archive)).expect("the node answers");
     assert!(output.success(), "{node}: {output:?}");
