@@ -126,14 +126,25 @@ impl RawArchive {
     fn names(&self) -> Result<(), ArchiveError> {
         let services = self.databases.values().map(|set| &set.service);
         let services = services.chain(self.entrance.iter().map(|entrance| &entrance.service));
-        let names = [&self.namespace].into_iter().chain(services).chain(self.secrets.keys());
-        // Keys of Secrets can't contain a dot, because kubectl reads them by a JSONPath, where a dot separates keys.
-        let keys = self.secrets.values().flat_map(|secret| &secret.keys);
-        match names.chain(keys).find(|name| name.parse::<NodeName>().is_err()) {
-            Some(bad) => Err(rule_error(format!("{DESCRIPTION} has `{bad}` where a name of a-z, 0-9 and `-` belongs"))),
+        let mut names = [&self.namespace].into_iter().chain(services).chain(self.secrets.keys());
+        if let Some(bad) = names.find(|name| name.parse::<NodeName>().is_err()) {
+            return Err(rule_error(format!("{DESCRIPTION} has `{bad}` where a name of a-z, 0-9 and `-` belongs")));
+        }
+        match self.secrets.values().flat_map(|secret| &secret.keys).find(|key| !is_key_of_secret(key)) {
+            Some(bad) => {
+                Err(rule_error(format!("{DESCRIPTION} has `{bad}` where a name of letters, 0-9, `-` and `_` belongs")))
+            }
             None => Ok(()),
         }
     }
+}
+
+/// Whether FMP can create a random value with this key. Hosts read the value by a `JSONPath`, in which a dot separates keys.
+pub fn is_key_of_secret(key: &str) -> bool {
+    // Kubernetes allows keys of at most 253 characters.
+    key.len() <= 253
+        && key.starts_with(|first: char| first.is_ascii_alphanumeric())
+        && key.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
 }
 
 impl Archive {

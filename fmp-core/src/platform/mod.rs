@@ -15,8 +15,8 @@ mod tests;
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
-pub use decode::{ArchiveError, images};
-pub use objects::{CONTENT_END, FILE, INSTALLATION, RANDOM, is_installation};
+pub use decode::{ArchiveError, images, is_key_of_secret};
+pub use objects::{CONTENT_END, FILE, INSTALLATION, LICENCE_SECRET, RANDOM, TLS_SECRET, is_installation};
 pub use sums::Sums;
 
 use crate::{Digest, bundle::ArtifactName, manifest::ManifestFile, resource::Object};

@@ -22,10 +22,10 @@ pub const RANDOM: &str = "@random ";
 pub const CONTENT_END: char = '@';
 
 /// The name of the Secret with the domain's certificate.
-const TLS_SECRET: &str = "fmp-tls";
+pub const TLS_SECRET: &str = "fmp-tls";
 
 /// The name of the Secret with the licence.
-const LICENCE_SECRET: &str = "fmp-licence";
+pub const LICENCE_SECRET: &str = "fmp-licence";
 
 /// The key under which the Secret contains the licence.
 const LICENCE_KEY: &str = "licence.prm";
