@@ -43,6 +43,7 @@ impl Checked {
 pub async fn check(cluster: &Cluster) -> Result<Checked> {
     let observed = cluster.observe(QuestionSet::Requirements).await?;
     let mut result = Checked { findings: fmp_core::check::all(&cluster.spec, &observed), ..Checked::default() };
+    result.findings.extend(crate::platform::missing_images(cluster));
     result.findings.extend(try_out(&cluster.spec, &observed, &cluster.connections()?.providers).await);
     // Nodes that leave the cluster need not meet any requirement.
     for (node, host) in observed.observed.hosts.into_iter().filter(|(node, _)| cluster.spec.nodes.contains_key(node)) {

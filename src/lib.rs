@@ -30,6 +30,7 @@ pub mod history;
 pub mod init;
 pub mod observe;
 pub mod plans;
+pub mod platform;
 mod redact;
 pub mod rehearse;
 mod replace;

@@ -12,13 +12,12 @@ lock=$target/platform.lock
 # Without caches it takes a quarter of an hour on two processors.
 minutes=120
 
-# image FILE NAME: adds the image NAME of the bundle to the archive as FILE.
+# image FILE NAME: adds the image NAME of the bundle to the vendor's folder as FILE.
 image() {
     local digest
     digest=$(awk -v name="$2" '$1 == name { sub(/^sha256:/, "", $3); print $3 }' <<<"$listed")
     [[ -n $digest ]] || die "the image $2 is not in the bundle"
-    cp --reflink=auto "$store/blobs/$digest" "$archive.new/images/$1"
-    chmod 644 "$archive.new/images/$1"
+    cp --reflink=auto "$store/blobs/$digest" "$archive.vendor/$1"
 }
 
 # Identifies the content of the archive: the digests of the images and of these files.
@@ -42,16 +41,14 @@ if cmp --silent "$archive.now" "$archive.from" && [[ -e $archive/SHA256SUMS ]]; 
     exit
 fi
 say "building the archive"
-rm --recursive --force "$archive.new" "$archive.from" "$archive"
-mkdir --parents "$archive.new/images"
-cp --recursive "$source/platform.toml" "$source/manifests" "$archive.new/"
+rm --recursive --force "$archive.vendor" "$archive.from" "$archive"
+mkdir --parents "$archive.vendor"
+cp --recursive "$source/manifests" "$archive.vendor/"
 image postgres.tar standin-postgres-image
 image redis.tar standin-redis-image
 image search.tar standin-search-image
-(
-    cd "$archive.new"
-    find . -type f ! -name SHA256SUMS -printf '%P\0' | LC_ALL=C sort --zero-terminated | xargs --null sha256sum >SHA256SUMS
-)
-mv "$archive.new" "$archive"
+mapfile -t decisions <"$source/decisions"
+"$target/debug/fmp" platform pack "$archive.vendor" --out "$archive" "${decisions[@]}"
+rm --recursive --force "$archive.vendor"
 mv "$archive.now" "$archive.from"
 say "$archive is complete"

@@ -4,7 +4,7 @@ pub(crate) mod checkout;
 mod connections;
 mod files;
 mod manifests;
-mod referenced_files;
+pub(crate) mod referenced_files;
 mod simulated_lock;
 pub(crate) mod text;
 

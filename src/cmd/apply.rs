@@ -8,10 +8,7 @@ use fmp::{
 };
 use fmp_core::{Finding, observed::Fact};
 use fmp_exec::{Outcome, outcome::WhyNot};
-use fmp_plan::{
-    Plan, Standing,
-    render::{self, TextContext},
-};
+use fmp_plan::{Plan, Standing, render};
 use miette::{IntoDiagnostic, miette};
 
 use super::{
@@ -47,16 +44,18 @@ pub(crate) async fn run(cluster: &Cluster, args: &ApplyArgs) -> miette::Result<E
         }
         Standing::Steps => {}
     }
-    if let Some(finding) = fmp_core::check::unmaintained_version(cluster.spec(), observed) {
-        output::print_note(super::check::paragraph(&finding).trim_end());
-    }
     if let Some(itinerary) = fmp::upgrade::itinerary(cluster, prepared.hop())?.filter(|_| args.yes) {
         output::print_note(&itinerary.to_string());
     }
     // With `--yes` the plan is not shown, and these notes may say that the file is an old copy.
     let notes = plan.notes.iter().filter(|note| args.yes && note.about == "cluster.toml");
     notes.for_each(|note| output::print_note(&format!("{}: {}", note.about, note.what)));
-    if !args.yes && !ask_for_confirmation(plan, || fmp::plans::context(cluster, observed, plan))? {
+    if !args.yes {
+        super::plan::print(plan, Format::Text, || fmp::plans::context(cluster, observed, plan))?;
+    }
+    // After the plan, because a long plan would push the findings off the screen.
+    super::plan::note_findings(cluster, observed);
+    if !args.yes && !ask_for_confirmation(plan)? {
         output::print_note("not confirmed: nothing was changed");
         return Ok(Exit::Error);
     }
@@ -114,9 +113,8 @@ fn refuse_unfit_hosts(errors: &[Finding]) -> Exit {
     Exit::Error
 }
 
-/// Shows the plan and asks whether to carry it out.
-fn ask_for_confirmation(plan: &Plan, context: impl FnOnce() -> TextContext) -> miette::Result<bool> {
-    super::plan::print(plan, Format::Text, context)?;
+/// Asks whether to carry out the plan.
+fn ask_for_confirmation(plan: &Plan) -> miette::Result<bool> {
     if !std::io::stdin().is_terminal() {
         return Err(miette!(
             help = "run `fmp apply` in a terminal, or with `--yes` to carry the plan out without confirmation",

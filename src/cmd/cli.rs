@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use fmp_core::{KubeVersion, NodeName};
 
+use super::platform::PlatformCommand;
+
 /// Deploys highly available Kubernetes clusters and keeps them as cluster.toml describes them.
 #[derive(Debug, Parser)]
 #[command(version, about, max_term_width = 100, propagate_version = true)]
@@ -74,6 +76,9 @@ pub(crate) enum Command {
     /// Build, verify or list the bundle: the programs and images that FMP installs
     #[command(subcommand)]
     Bundle(BundleCommand),
+    /// Make the archive of the Foresight Mobile Platform that FMP installs
+    #[command(subcommand)]
+    Platform(PlatformCommand),
     /// Print a script that completes commands in your shell: `fmp completion bash`
     Completion(CompletionArgs),
     /// Print the version of FMP

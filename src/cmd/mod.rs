@@ -14,6 +14,7 @@ mod history;
 mod init;
 pub(crate) mod output;
 mod plan;
+mod platform;
 mod rehearse;
 mod restore;
 mod shell;
@@ -70,6 +71,7 @@ pub(crate) async fn run(cli: Cli) -> miette::Result<Exit> {
         Command::Completion(args) => Ok(shell::completion(&args)),
         Command::Version => Ok(shell::version()),
         Command::Man(args) => shell::man(&args),
+        Command::Platform(command) => platform::run(command),
         Command::Bundle(command) => bundle::run(&files, command),
     }
 }

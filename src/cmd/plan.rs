@@ -50,7 +50,7 @@ pub(crate) async fn run(cluster: &Cluster, args: &PlanArgs) -> miette::Result<Ex
         print(plan, args.format, || plans::context(cluster, &observed, plan))?;
     }
     if args.format == Format::Text && std::io::stdout().is_terminal() {
-        note_findings(cluster.spec(), &observed);
+        note_findings(cluster, &observed);
         if let Some(note) = renewal_note(cluster.spec(), cluster.lock()) {
             output::print_note(&note);
         }
@@ -72,8 +72,8 @@ pub(crate) async fn run(cluster: &Cluster, args: &PlanArgs) -> miette::Result<Ex
 
 /// Notes what `fmp check` finds about the whole cluster, such as volumes that nothing creates. The plan itself succeeds without it, and
 /// then the pods don't start.
-fn note_findings(spec: &Spec, observed: &Observed) {
-    let findings = check::all(spec, observed).into_iter();
+pub(crate) fn note_findings(cluster: &Cluster, observed: &Observed) {
+    let findings = check::all(cluster.spec(), observed).into_iter().chain(fmp::platform::missing_images(cluster));
     for finding in findings.filter(|finding| finding.subject == check::CLUSTER) {
         output::print_note(super::check::paragraph(&finding).trim_end());
     }

@@ -3,10 +3,10 @@
 //! Helm adds namespaces and runs hooks only when it installs a chart. This module writes both into the objects. The main function is
 //! [`parse`].
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    BadManifests, Fault, Folder, ManifestFile, annotate, annotation,
+    BadManifests, Fault, Folder, ManifestFile, SECRET, annotate, annotation,
     collect::{Collector, defined_scope},
     jobs::{self, HOOK, RELEASE, RELEASE_RECORD},
     kind::Place,
@@ -91,6 +91,37 @@ pub fn parse(release: &Release, folder: &str, outputs: [&str; 2]) -> Result<Fold
     let mut folder = collector.finish()?;
     folder.insert(jobs::record(&format!("{RELEASE_RECORD}{}", release.name), [("namespace", &release.namespace)]));
     Ok(folder)
+}
+
+/// The keys of Secrets, by the name of each Secret.
+pub type SecretKeys = BTreeMap<String, BTreeSet<String>>;
+
+/// Reads manifests as `kubectl apply --namespace NAMESPACE` does. This suits files that the user did not write and can't correct.
+///
+/// Secrets are left out. Their keys are returned beside the objects, by the name of each Secret.
+///
+/// # Errors
+/// All mistakes in the objects.
+pub fn parse_in_namespace(files: &[ManifestFile], namespace: &str) -> Result<(Folder, SecretKeys), BadManifests> {
+    let release = Release { name: String::new(), namespace: namespace.to_owned() };
+    let mut collector = Collector::new(Dialect::Rendered);
+    let documents = collector.read_all(files);
+    let scopes: Vec<(String, bool)> =
+        documents.iter().filter_map(|(_, document)| defined_scope(&document.tree)).collect();
+    let mut secrets = SecretKeys::new();
+    for (file, mut document) in documents {
+        let tree = &mut document.tree;
+        let text = |keys: &[&str]| tree.at(keys.iter().copied()).and_then(Tree::text).unwrap_or_default();
+        if (text(&["apiVersion"]), text(&["kind"])) == ("v1", SECRET) {
+            let keys = ["data", "stringData"].into_iter().filter_map(|field| tree.get(field)?.map());
+            let known = secrets.entry(text(&["metadata", "name"]).to_owned()).or_default();
+            known.extend(keys.flat_map(BTreeMap::keys).cloned());
+        } else {
+            set_namespace(&release, &scopes, tree);
+            collector.add(file, document);
+        }
+    }
+    Ok((collector.finish()?, secrets))
 }
 
 /// Splits Helm's output into one file for each template.

@@ -64,3 +64,32 @@ pub(crate) fn print_error(report: &miette::Report) {
     let text = format!("{report:?}").replace("\nError: \n", "\n");
     _ = writeln!(std::io::stderr().lock(), "{text}");
 }
+
+/// The width of a standard terminal.
+const COLUMNS: usize = 80;
+
+/// Breaks `text` into lines that fit a standard terminal. The first line begins with `first`, and the others are indented as far.
+pub(crate) fn wrapped(first: &str, text: &str) -> String {
+    let indent = first.chars().count();
+    let (mut out, mut column) = (first.to_owned(), indent);
+    for word in text.split_whitespace() {
+        let length = word.chars().count();
+        if column > indent && column + 1 + length > COLUMNS {
+            out.push('\n');
+            out.push_str(&" ".repeat(indent));
+            column = indent;
+        } else if column > indent {
+            out.push(' ');
+            column += 1;
+        }
+        // Names from files and hosts must not move the cursor.
+        out.extend(word.chars().map(|letter| if letter.is_control() { '\u{fffd}' } else { letter }));
+        column += length;
+    }
+    out + "\n"
+}
+
+/// A number with a noun whose plural ends with `s`.
+pub(crate) fn counted(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
