@@ -5,6 +5,7 @@ mod programs;
 
 use std::{
     collections::BTreeSet,
+    io::Write as _,
     path::{Path, PathBuf},
 };
 
@@ -13,9 +14,10 @@ use fmp_bundle::{
     lock::{self, SourceKind},
 };
 use fmp_core::{KubeVersion, bundle::Lock, host_program, role, spec::Spec};
+use miette::IntoDiagnostic as _;
 
 pub use self::programs::read_spec;
-use crate::{Files, Result};
+use crate::{Files, Result, platform::toml_text};
 
 /// The flags of `fmp bundle build`. Start with `Options::default()`.
 #[derive(Debug, Clone, Default)]
@@ -137,8 +139,20 @@ fn bundle_description(files: &Files, named: Option<&Path>, spec: Option<&Spec>) 
     if let Some(path) = named.or_else(|| Some(own.as_path()).filter(|path| path.exists())) {
         return Ok(Manifest::read(path)?);
     }
-    let shipped = Manifest::shipped();
-    let Some(spec) = spec else { return Ok(shipped) };
+    let Some(spec) = spec else { return Ok(Manifest::shipped()) };
+    let shipped = match &spec.platform {
+        Some(platform) => shipped_with_platform(&files.file.with_file_name(&platform.path))?,
+        None => Manifest::shipped(),
+    };
     // The version of Kubernetes is in `cluster.toml`.
     Ok(shipped.for_kubernetes(spec.kubernetes)?)
+}
+
+/// The built-in description, with the images of the platform's archive in the folder `archive`.
+fn shipped_with_platform(archive: &Path) -> miette::Result<Manifest> {
+    // Only a description that is read from a file gets the images of an archive.
+    let archive = std::path::absolute(archive).into_diagnostic()?;
+    let mut file = tempfile::NamedTempFile::new().into_diagnostic()?;
+    write!(file, "platform = {}\n{}", toml_text(&archive.to_string_lossy()), Manifest::SHIPPED).into_diagnostic()?;
+    Ok(Manifest::read(file.path())?)
 }
