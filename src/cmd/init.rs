@@ -21,7 +21,12 @@ pub(crate) fn run(files: &Files, args: &InitArgs) -> miette::Result<Exit> {
     };
     let schema = fmp::init(files, environment, if args.platform { Purpose::Platform } else { Purpose::General })?;
     let file = files.file.display();
-    output::print(&format!("wrote {file}: adapt it to your cluster, then run `fmp check` and `fmp plan`\n"));
+    let next = if args.platform {
+        "follow its six stages from top to bottom"
+    } else {
+        "adapt it to your cluster, then run `fmp check` and `fmp plan`"
+    };
+    output::print(&format!("wrote {file}: {next}\n"));
     match schema {
         Schema::Written(path) => output::print(&format!(
             "wrote {}: editors use it to complete and check the keys of cluster.toml\n",

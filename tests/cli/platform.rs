@@ -1,4 +1,4 @@
-//! Tests `fmp platform pack`, and what `fmp apply` says about a platform before its first step.
+//! Tests `fmp platform pack`, `fmp init --platform`, and what `fmp apply` says about a platform before its first step.
 
 use std::{
     collections::BTreeSet,
@@ -339,4 +339,48 @@ fn a_platform_that_is_too_old_is_refused_before_the_first_step() {
     cluster(&folder, COMPONENTS);
     says(&run(&folder, "apply --yes", 1), &["the archive has version 23.06 of the platform, and FMP installs 23.12"]);
     says(&all_output(&folder.fmp(&["status"])), &["not installed yet"]);
+}
+
+#[test]
+fn a_packed_platform_is_installed_with_the_file_of_init() {
+    let installed = || {
+        let folder = test_platform();
+        pack(&folder, &format!("{IMAGES} {DECISIONS}"), 0);
+        run(&folder, "init --platform --environment sim", 0);
+        assert!(!run(&folder, "apply --yes", 0).contains("warning"));
+        fmp::Files::from(folder.file("cluster.toml")).read_spec().unwrap().platform.unwrap().installation
+    };
+    assert_ne!(installed(), installed());
+}
+
+#[test]
+fn init_follows_the_stages_and_each_of_its_examples_is_valid() {
+    for environment in ["ssh", "local", "sim"] {
+        let folder = test_platform();
+        run(&folder, &format!("init --platform --environment {environment}"), 0);
+        let text = fs::read_to_string(folder.file("cluster.toml")).unwrap();
+        let stages: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("# Stage ")?.get(..1)).collect();
+        assert_eq!(stages, ["1", "2", "3", "4", "5", "6"]);
+        assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+        let read = |text: &str| {
+            fs::write(folder.file("cluster.toml"), text.replace("age1…", super::practice::RECIPIENT)).unwrap();
+            fmp::Files::from(folder.file("cluster.toml")).read_spec().unwrap_or_else(|why| panic!("{text}\n{why:?}"))
+        };
+        assert!(read(&text).platform.is_none(), "there is no archive yet");
+        pack(&folder, &format!("{IMAGES} {DECISIONS}"), 0);
+        fs::write(folder.file("fmp.prm"), "a licence").unwrap();
+        let pair = rcgen::generate_simple_self_signed(["fmp.example.org".to_owned()]).unwrap();
+        fs::write(folder.file("tls.crt"), pair.cert.pem()).unwrap();
+        fs::write(folder.file("tls.key"), pair.signing_key.serialize_pem()).unwrap();
+        // The two sources of images exclude each other.
+        for other_source in ["#source = \"storage\"", "#source = \"registry\""] {
+            let paragraphs = text.split_inclusive("\n\n").filter(|paragraph| !paragraph.contains(other_source));
+            let lines = paragraphs.flat_map(|paragraph| paragraph.split_inclusive('\n'));
+            let all: String = lines
+                .map(|line| line.strip_prefix('#').filter(|it| !it.starts_with([' ', ':'])).unwrap_or(line))
+                .collect();
+            let spec = read(&all);
+            assert!(spec.backup.is_some() && spec.platform.is_some_and(|platform| platform.tls.is_some()));
+        }
+    }
 }

@@ -5,7 +5,7 @@ use std::fs;
 use super::{Folder, all_output, code};
 
 /// A public key for backups. Its private key was thrown away.
-const RECIPIENT: &str = "age1kp99f0nshhlg96pv2f5e0w9l8zryqv9gp0dlhuqqqgf5nmmku48q32t0ya";
+pub(super) const RECIPIENT: &str = "age1kp99f0nshhlg96pv2f5e0w9l8zryqv9gp0dlhuqqqgf5nmmku48q32t0ya";
 
 /// Installs a simulated cluster of Kubernetes 1.29. `more` is added to its `cluster.toml`.
 fn installed(more: &str) -> Folder {
@@ -61,7 +61,7 @@ fn every_component_can_be_installed_and_its_removal_is_named_first() {
                       [components.volumes]\nkind = \"local-path\"\n[images]\nsource = \"storage\"\n\
                       [nodes.images-1]\nrole = \"images\"\naddress = \"198.18.0.31\"\n[entrance.apps]\nkind = \"keepalived\"\naddress = \"198.18.0.40\"\nservices = [\"198.18.0.41\"]\n";
     let folder = installed(components);
-    folder.replace_text("cluster.toml", "kind = \"traefik\"", "kind = \"none\"");
+    folder.replace_text("cluster.toml", "\nkind = \"traefik\"", "\nkind = \"none\"");
     folder.replace_text("cluster.toml", "[cluster]", "consent = [\"change components.ingress\"]\n[cluster]");
     let plan = run(&folder, "plan --format markdown", 2);
     let first = plan.lines().take(10).collect::<Vec<_>>().join("\n");

@@ -1,25 +1,28 @@
 //! Writes a first `cluster.toml`, and a JSON schema with which editors check it.
 
+mod platform;
+
 use std::{
     fs::{self, OpenOptions},
     io::{ErrorKind, Write as _},
     path::{Path, PathBuf},
 };
 
-use fmp_core::{KubeVersion, bundle::Lock, spec::Environment};
+use fmp_core::{KubeVersion, bundle::Lock, platform::DESCRIPTION, spec::Environment};
 use miette::{IntoDiagnostic, WrapErr};
 
+use self::platform::Archive;
 use crate::{Files, Result, replace::replace_file};
 
-const LOCAL: &str = include_str!("../fixtures/local-7/cluster.toml");
-const SIM: &str = include_str!("../fixtures/sim-7/cluster.toml");
-const SSH: &str = include_str!("../fixtures/ssh-7/cluster.toml");
+const LOCAL: &str = include_str!("../../fixtures/local-7/cluster.toml");
+const SIM: &str = include_str!("../../fixtures/sim-7/cluster.toml");
+const SSH: &str = include_str!("../../fixtures/ssh-7/cluster.toml");
 
 /// The version of Kubernetes in these texts. It is the newest that the platform allows.
 const FOR_PLATFORM: KubeVersion = KubeVersion { minor: 29, patch: 15 };
 
 /// The schema is part of the program, so editors need no network.
-const SCHEMA: &str = include_str!("../docs/cluster.schema.json");
+const SCHEMA: &str = include_str!("../../docs/cluster.schema.json");
 const SCHEMA_NAME: &str = "cluster.schema.json";
 
 /// A line that the schema of every version of FMP contains. It distinguishes an older schema from other files.
@@ -47,15 +50,22 @@ pub enum Schema {
     Foreign(PathBuf),
 }
 
-/// Writes a first `cluster.toml` with seven nodes, and the schema beside it.
+/// Writes a first `cluster.toml` with seven nodes, and the schema beside it. A file for the platform names the archive in the
+/// folder `platform` beside it, if there is one.
 ///
 /// # Errors
 /// `cluster.toml` exists already, or a file can't be written.
 pub fn init(files: &Files, environment: Environment, purpose: Purpose) -> Result<Schema> {
     // The commands that need the lock report a damaged one.
     let lock = fmp_bundle::lock::read(&files.lock_path()).ok().flatten();
-    let text = text(environment, purpose, lock.as_ref().and_then(Lock::kubernetes));
+    let mut text = text(environment, purpose, lock.as_ref().and_then(Lock::kubernetes));
     let path = &files.file;
+    if purpose == Purpose::Platform {
+        let description = path.with_file_name(platform::ARCHIVE).join(DESCRIPTION);
+        let archive = if description.exists() { Archive::Exists } else { Archive::Missing };
+        let installation = platform::new_identifier().into_diagnostic().wrap_err("no random identifier can be made")?;
+        text = platform::text(&text, environment, archive, &installation);
+    }
     let mut file = match OpenOptions::new().write(true).create_new(true).open(path) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {
             let help = "edit it, or name another file with `--file`";
