@@ -29,6 +29,7 @@ mod error;
 pub mod history;
 pub mod init;
 pub mod observe;
+pub mod picture;
 pub mod plans;
 pub mod platform;
 mod redact;

@@ -8,6 +8,8 @@ mod applied;
 mod backup;
 #[path = "cli/first_lines.rs"]
 mod first_lines;
+#[path = "cli/picture.rs"]
+mod picture;
 #[path = "cli/platform.rs"]
 mod platform;
 #[path = "cli/practice.rs"]

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use fmp_core::{KubeVersion, NodeName};
 
-use super::platform::PlatformCommand;
+use super::{graph::GraphArgs, platform::PlatformCommand};
 
 /// Deploys highly available Kubernetes clusters and keeps them as cluster.toml describes them.
 #[derive(Debug, Parser)]
@@ -55,8 +55,8 @@ pub(crate) enum Command {
     Status(StatusArgs),
     /// Show which versions of cluster.toml were applied, by whom and when
     History(HistoryArgs),
-    /// Print the dependency graph of all resources, for Graphviz
-    Graph,
+    /// Print the dependency graph of all resources for Graphviz, or a picture of the cluster
+    Graph(GraphArgs),
     /// Print a kubeconfig with which you can use kubectl
     Kubeconfig(KubeconfigArgs),
     /// Run kubectl on a main node: `fmp kubectl -- get nodes`
@@ -113,7 +113,7 @@ pub(crate) struct InitArgs {
     /// The machines of the cluster; with `--platform` the default is `ssh`
     #[arg(long, value_enum, default_value_t = Kind::Local, default_value_if("platform", "true", "ssh"))]
     pub(crate) environment: Kind,
-    /// Describe a cluster for the Foresight Mobile Platform, with its vendor's requirements
+    /// Describe a cluster for the Foresight Mobile Platform, with its vendor's requirements and stages
     #[arg(long)]
     pub(crate) platform: bool,
 }

@@ -1,12 +1,42 @@
-//! `fmp graph`: the graph of all resources of the cluster and their dependencies.
+//! `fmp graph`: the graph of all resources of the cluster and their dependencies, or a picture of its nodes.
 
 use std::fmt::Write as _;
 
-use fmp::Cluster;
+use clap::{Args, ValueEnum};
+use fmp::{Cluster, Files, picture};
 use fmp_core::{graph::Desired, role};
 use miette::miette;
 
 use super::{Exit, output};
+
+/// `fmp graph`.
+#[derive(Debug, Args)]
+pub(crate) struct GraphArgs {
+    /// Print a picture of the nodes, the entrances, etcd and the way of a request
+    #[arg(long)]
+    pub(crate) nodes: bool,
+    /// The format of this picture
+    #[arg(long, value_enum, default_value_t = PictureFormat::Svg, requires = "nodes")]
+    format: PictureFormat,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+enum PictureFormat {
+    /// For browsers and documents
+    Svg,
+    /// For a code block in Markdown
+    Mermaid,
+}
+
+/// `fmp graph --nodes`. It needs no file besides `cluster.toml`.
+pub(crate) fn nodes(files: &Files, args: &GraphArgs) -> miette::Result<Exit> {
+    let spec = files.read_spec_of_machines()?;
+    output::print(&match args.format {
+        PictureFormat::Svg => picture::svg(&spec),
+        PictureFormat::Mermaid => picture::mermaid(&spec),
+    });
+    Ok(Exit::Success)
+}
 
 /// `fmp graph`.
 pub(crate) fn run(cluster: &Cluster) -> miette::Result<Exit> {

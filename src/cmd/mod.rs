@@ -49,7 +49,8 @@ pub(crate) async fn run(cli: Cli) -> miette::Result<Exit> {
         }
         Command::Status(args) => status::run(machines, &args).await,
         Command::History(args) => history::run(&machines()?, &args).await,
-        Command::Graph => graph::run(&cluster()?),
+        Command::Graph(args) if args.nodes => graph::nodes(&files, &args),
+        Command::Graph(_) => graph::run(&cluster()?),
         Command::Kubeconfig(args) => access::kubeconfig(&machines()?, &args).await,
         Command::Credential => access::credential(&machines()?).await,
         Command::Kubectl(args) => access::kubectl(&machines()?, &args).await,
