@@ -17,6 +17,7 @@
 //! Two functions need no files. [`plan`] makes a plan from a specification, a bundle lock and an observation, without any I/O.
 //! [`apply()`] brings a cluster into sync with the providers in [`providers`] or with your own.
 
+pub mod accept;
 pub mod access;
 pub mod apply;
 pub mod backup;
@@ -40,6 +41,7 @@ pub mod status;
 pub mod upgrade;
 
 pub use self::{
+    accept::accept,
     apply::apply,
     backup::backup,
     build_bundle::build_bundle,

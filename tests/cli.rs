@@ -2,6 +2,8 @@
 
 #![expect(clippy::unwrap_used, reason = "an unexpected error makes a test fail")]
 
+#[path = "cli/accept.rs"]
+mod accept;
 #[path = "cli/applied.rs"]
 mod applied;
 #[path = "cli/backup.rs"]

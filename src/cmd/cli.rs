@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use fmp_core::{KubeVersion, NodeName};
 
-use super::{graph::GraphArgs, platform::PlatformCommand};
+use super::{accept::AcceptArgs, graph::GraphArgs, platform::PlatformCommand};
 
 /// Deploys highly available Kubernetes clusters and keeps them as cluster.toml describes them.
 #[derive(Debug, Parser)]
@@ -69,6 +69,8 @@ pub(crate) enum Command {
     Restore(RestoreArgs),
     /// Find problems of the cluster, with their causes and how to fix them
     Doctor(DoctorArgs),
+    /// Prove that the installed cluster works, and write a report
+    Accept(AcceptArgs),
     /// Test the plan in a simulated copy of the cluster while faults happen there
     Rehearse(RehearseArgs),
     /// Cause a fault in a simulated cluster (`kind = "sim"`)

@@ -1,5 +1,6 @@
 //! The `fmp` program. Each command reads its arguments, calls the library and prints the result.
 
+mod accept;
 mod access;
 mod apply;
 mod backup;
@@ -66,6 +67,7 @@ pub(crate) async fn run(cli: Cli) -> miette::Result<Exit> {
             Ok(Exit::Success)
         }
         Command::Doctor(args) => doctor::run(&cluster()?, &args).await,
+        Command::Accept(args) => accept::run(&cluster()?, &args).await,
         Command::Rehearse(args) => rehearse::run(&cluster()?, &args).await,
         Command::Restore(args) => until_stopped(Box::pin(restore::run(&cluster()?, &args))).await,
         Command::Fault(args) => fault::run(&cluster()?, &args).await,
