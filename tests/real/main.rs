@@ -6,6 +6,7 @@
 
 #![expect(clippy::expect_used, clippy::panic, reason = "an unexpected error makes a test fail")]
 
+mod accept;
 mod apps;
 mod backup;
 mod bad_programs;
@@ -128,6 +129,8 @@ const CHECKS: &[Check] = &[
     Check { name: "real_full_bad_upgrade", begin: Begin::Nothing, minutes: 30, run: bad_programs::run_in_upgrade },
     Check { name: "real_full_updates", begin: Begin::InSync, minutes: 40, run: updates::run },
     Check { name: "real_full_reboots", begin: Begin::InSync, minutes: 20, run: power::reboots },
+    Check { name: "real_full_accept", begin: Begin::InSync, minutes: 30, run: accept::run },
+    Check { name: "real_full_disrupt", begin: Begin::InSync, minutes: 30, run: accept::run_with_disruptions },
     Check { name: "real_full_charts", begin: Begin::InSync, minutes: 20, run: charts::run },
     Check { name: "real_full_ingress", begin: Begin::InSync, minutes: 15, run: ingress::run },
     Check { name: "real_full_services", begin: Begin::InSync, minutes: 15, run: services::run },
