@@ -17,6 +17,7 @@
 //! Two functions need no files. [`plan`] makes a plan from a specification, a bundle lock and an observation, without any I/O.
 //! [`apply()`] brings a cluster into sync with the providers in [`providers`] or with your own.
 
+pub mod accept;
 pub mod access;
 pub mod apply;
 pub mod backup;
@@ -29,7 +30,9 @@ mod error;
 pub mod history;
 pub mod init;
 pub mod observe;
+pub mod picture;
 pub mod plans;
+pub mod platform;
 mod redact;
 pub mod rehearse;
 mod replace;
@@ -38,6 +41,7 @@ pub mod status;
 pub mod upgrade;
 
 pub use self::{
+    accept::accept,
     apply::apply,
     backup::backup,
     build_bundle::build_bundle,

@@ -2,12 +2,18 @@
 
 #![expect(clippy::unwrap_used, reason = "an unexpected error makes a test fail")]
 
+#[path = "cli/accept.rs"]
+mod accept;
 #[path = "cli/applied.rs"]
 mod applied;
 #[path = "cli/backup.rs"]
 mod backup;
 #[path = "cli/first_lines.rs"]
 mod first_lines;
+#[path = "cli/picture.rs"]
+mod picture;
+#[path = "cli/platform.rs"]
+mod platform;
 #[path = "cli/practice.rs"]
 mod practice;
 mod support;

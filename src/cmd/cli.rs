@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use fmp_core::{KubeVersion, NodeName};
 
+use super::{accept::AcceptArgs, graph::GraphArgs, platform::PlatformCommand};
+
 /// Deploys highly available Kubernetes clusters and keeps them as cluster.toml describes them.
 #[derive(Debug, Parser)]
 #[command(version, about, max_term_width = 100, propagate_version = true)]
@@ -53,8 +55,8 @@ pub(crate) enum Command {
     Status(StatusArgs),
     /// Show which versions of cluster.toml were applied, by whom and when
     History(HistoryArgs),
-    /// Print the dependency graph of all resources, for Graphviz
-    Graph,
+    /// Print the dependency graph of all resources for Graphviz, or a picture of the cluster
+    Graph(GraphArgs),
     /// Print a kubeconfig with which you can use kubectl
     Kubeconfig(KubeconfigArgs),
     /// Run kubectl on a main node: `fmp kubectl -- get nodes`
@@ -67,6 +69,8 @@ pub(crate) enum Command {
     Restore(RestoreArgs),
     /// Find problems of the cluster, with their causes and how to fix them
     Doctor(DoctorArgs),
+    /// Prove that the installed cluster works, and write a report
+    Accept(AcceptArgs),
     /// Test the plan in a simulated copy of the cluster while faults happen there
     Rehearse(RehearseArgs),
     /// Cause a fault in a simulated cluster (`kind = "sim"`)
@@ -74,6 +78,9 @@ pub(crate) enum Command {
     /// Build, verify or list the bundle: the programs and images that FMP installs
     #[command(subcommand)]
     Bundle(BundleCommand),
+    /// Make the archive of the Foresight Mobile Platform that FMP installs
+    #[command(subcommand)]
+    Platform(PlatformCommand),
     /// Print a script that completes commands in your shell: `fmp completion bash`
     Completion(CompletionArgs),
     /// Print the version of FMP
@@ -108,7 +115,7 @@ pub(crate) struct InitArgs {
     /// The machines of the cluster; with `--platform` the default is `ssh`
     #[arg(long, value_enum, default_value_t = Kind::Local, default_value_if("platform", "true", "ssh"))]
     pub(crate) environment: Kind,
-    /// Describe a cluster for the Foresight Mobile Platform, with its vendor's requirements
+    /// Describe a cluster for the Foresight Mobile Platform, with its vendor's requirements and stages
     #[arg(long)]
     pub(crate) platform: bool,
 }

@@ -1,5 +1,6 @@
 //! The `fmp` program. Each command reads its arguments, calls the library and prints the result.
 
+mod accept;
 mod access;
 mod apply;
 mod backup;
@@ -14,6 +15,7 @@ mod history;
 mod init;
 pub(crate) mod output;
 mod plan;
+mod platform;
 mod rehearse;
 mod restore;
 mod shell;
@@ -48,7 +50,8 @@ pub(crate) async fn run(cli: Cli) -> miette::Result<Exit> {
         }
         Command::Status(args) => status::run(machines, &args).await,
         Command::History(args) => history::run(&machines()?, &args).await,
-        Command::Graph => graph::run(&cluster()?),
+        Command::Graph(args) if args.nodes => graph::nodes(&files, &args),
+        Command::Graph(_) => graph::run(&cluster()?),
         Command::Kubeconfig(args) => access::kubeconfig(&machines()?, &args).await,
         Command::Credential => access::credential(&machines()?).await,
         Command::Kubectl(args) => access::kubectl(&machines()?, &args).await,
@@ -64,12 +67,14 @@ pub(crate) async fn run(cli: Cli) -> miette::Result<Exit> {
             Ok(Exit::Success)
         }
         Command::Doctor(args) => doctor::run(&cluster()?, &args).await,
+        Command::Accept(args) => accept::run(&cluster()?, &args).await,
         Command::Rehearse(args) => rehearse::run(&cluster()?, &args).await,
         Command::Restore(args) => until_stopped(Box::pin(restore::run(&cluster()?, &args))).await,
         Command::Fault(args) => fault::run(&cluster()?, &args).await,
         Command::Completion(args) => Ok(shell::completion(&args)),
         Command::Version => Ok(shell::version()),
         Command::Man(args) => shell::man(&args),
+        Command::Platform(command) => platform::run(command),
         Command::Bundle(command) => bundle::run(&files, command),
     }
 }

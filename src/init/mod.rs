@@ -1,5 +1,7 @@
 //! Writes a first `cluster.toml`, and a JSON schema with which editors check it.
 
+mod platform;
+
 use std::{
     fs::{self, OpenOptions},
     io::{ErrorKind, Write as _},
@@ -10,21 +12,23 @@ use fmp_core::{
     KubeVersion,
     bundle::Lock,
     network_policies::{KERNEL_MODULE, PROGRAM as POLICY_PROGRAM},
+    platform::DESCRIPTION,
     spec::Environment,
 };
 use miette::{IntoDiagnostic, WrapErr};
 
+use self::platform::Archive;
 use crate::{Files, Result, replace::replace_file};
 
-const LOCAL: &str = include_str!("../fixtures/local-7/cluster.toml");
-const SIM: &str = include_str!("../fixtures/sim-7/cluster.toml");
-const SSH: &str = include_str!("../fixtures/ssh-7/cluster.toml");
+const LOCAL: &str = include_str!("../../fixtures/local-7/cluster.toml");
+const SIM: &str = include_str!("../../fixtures/sim-7/cluster.toml");
+const SSH: &str = include_str!("../../fixtures/ssh-7/cluster.toml");
 
 /// The version of Kubernetes in these texts. It is the newest that the platform allows.
 const FOR_PLATFORM: KubeVersion = KubeVersion { minor: 29, patch: 15 };
 
 /// The schema is part of the program, so editors need no network.
-const SCHEMA: &str = include_str!("../docs/cluster.schema.json");
+const SCHEMA: &str = include_str!("../../docs/cluster.schema.json");
 const SCHEMA_NAME: &str = "cluster.schema.json";
 
 /// A line that the schema of every version of FMP contains. It distinguishes an older schema from other files.
@@ -52,7 +56,8 @@ pub enum Schema {
     Foreign(PathBuf),
 }
 
-/// Writes a first `cluster.toml` with seven nodes, and the schema beside it.
+/// Writes a first `cluster.toml` with seven nodes, and the schema beside it. A file for the platform names the archive in the
+/// folder `platform` beside it, if there is one.
 ///
 /// # Errors
 /// `cluster.toml` exists already, or a file can't be written.
@@ -64,6 +69,12 @@ pub fn init(files: &Files, environment: Environment, purpose: Purpose) -> Result
         text = text.replacen("\npods = ", "\nenforce-policies = true\npods = ", 1);
     }
     let path = &files.file;
+    if purpose == Purpose::Platform {
+        let description = path.with_file_name(platform::ARCHIVE).join(DESCRIPTION);
+        let archive = if description.exists() { Archive::Exists } else { Archive::Missing };
+        let installation = platform::new_identifier().into_diagnostic().wrap_err("no random identifier can be made")?;
+        text = platform::text(&text, environment, archive, &installation);
+    }
     let mut file = match OpenOptions::new().write(true).create_new(true).open(path) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {
             let help = "edit it, or name another file with `--file`";
