@@ -120,7 +120,7 @@ async fn survive(others: &Hosts<'_>, lost: &NodeName) -> Tried<()> {
     })
     .await?;
     use_cluster(others, "others").await?;
-    let databases = others.cluster.spec.platform.iter().flat_map(|platform| platform.own_databases());
+    let databases = others.cluster.spec.platform.iter().flat_map(fmp_core::platform::Platform::own_databases);
     let quorums: Vec<(&String, u64)> =
         databases.map(|(_, set)| (&set.workload, u64::from(set.voters / 2 + 1))).collect();
     // A workload with one pod is not expected to survive.

@@ -13,7 +13,7 @@ use super::{
 /// The time limit for the start of pods. It includes the creation of their volumes.
 const START_LIMIT: Duration = Duration::from_mins(3);
 
-/// The time limit for connections. kube-proxy and CoreDNS learn of a new Service within seconds.
+/// The time limit for connections. kube-proxy and the DNS server learn of a new Service within seconds.
 const CONNECT_LIMIT: Duration = Duration::from_mins(1);
 
 /// The largest number of other pods to which one pod connects. With all pairs the time would grow with the cluster.

@@ -78,15 +78,15 @@ impl Needs {
 
     fn add_secret(&mut self, reference: &Tree, user: &str) {
         let Some(name) = text(reference, "name").or_else(|| text(reference, "secretName")) else { return };
-        let used = self.secrets.entry(name.to_owned()).or_default();
+        let secret = self.secrets.entry(name.to_owned()).or_default();
         if reference.get("optional") == Some(&Tree::Bool(true)) {
             return;
         }
         let keys: Vec<&str> =
             items(reference, "items").iter().chain([reference]).filter_map(|each| text(each, "key")).collect();
-        used.is_taken_whole |= keys.is_empty();
-        used.keys.extend(keys.into_iter().map(str::to_owned));
-        used.users.insert(user.to_owned());
+        secret.is_taken_whole |= keys.is_empty();
+        secret.keys.extend(keys.into_iter().map(str::to_owned));
+        secret.users.insert(user.to_owned());
     }
 }
 
