@@ -448,6 +448,7 @@ fn status_is_printed_as_json() {
     let work = json!({
         "name": "work-1", "membership": "member", "role": "work", "address": "198.18.0.21", "answers": true, "error": null,
         "ready": true, "message": null, "version": "v1.29.15", "cordoned": true, "cordoned_by_fmp": false, "registry": null,
+        "network_policies": null,
     });
     assert_eq!(status["nodes"][3], work);
     let entrance = json!({"to": "api", "host": "api.example.org", "ports": [6443], "held_by": null});
