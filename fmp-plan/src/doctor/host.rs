@@ -4,7 +4,7 @@ use fmp_core::{
     Finding, NodeName, Severity,
     check::CLUSTER,
     observed::{Fact, Host},
-    role::paths::unit::{ENTRANCE, POLICIES, REGISTRY},
+    role::paths::unit::{BACKUP_TIMER, ENTRANCE, POLICIES, REGISTRY},
     spec::{Role, Spec},
 };
 
@@ -94,6 +94,7 @@ fn stopped_unit_problems(cluster: &Cluster<'_>, name: &NodeName, host: &Host) ->
 fn is_wanted(spec: &Spec, name: &NodeName, unit: &str) -> bool {
     let role = spec.nodes.get(name).map(|node| node.role);
     match (unit, role) {
+        (BACKUP_TIMER, role) => role == Some(Role::Main) && spec.backup.is_some(),
         (ENTRANCE, Some(Role::Main)) => spec.api_entrance.shared().is_some(),
         (ENTRANCE, Some(Role::Work)) => spec.apps_entrance.shared().is_some(),
         (ENTRANCE, _) => false,
