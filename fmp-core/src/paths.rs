@@ -127,6 +127,8 @@ pub mod unit {
     pub const RENEWAL_JOB: &str = "fmp-renew.service";
     /// The timer that starts [`RENEWAL_JOB`].
     pub const RENEWAL_TIMER: &str = "fmp-renew.timer";
+    /// The unit that extends the root file system and then ends.
+    pub const ROOT: &str = "fmp-root.service";
     /// The unit of the kubelet.
     pub const KUBELET: &str = "kubelet.service";
 }
@@ -351,10 +353,14 @@ pub fn unit_file(name: &str) -> String {
 }
 
 /// Units that a node may no longer need after a change of `cluster.toml`. FMP then stops them.
+pub const ALL_OPTIONAL_UNITS: &[&str] = &[unit::BACKUP_TIMER, unit::ENTRANCE, unit::REGISTRY, unit::ROOT];
+
+/// Some of [`ALL_OPTIONAL_UNITS`].
+#[deprecated(note = "`ALL_OPTIONAL_UNITS` has all such units")]
 pub const UNITS_OF_OPTIONAL_SECTIONS: [&str; 3] = [unit::BACKUP_TIMER, unit::ENTRANCE, unit::REGISTRY];
 
-/// Some of [`UNITS_OF_OPTIONAL_SECTIONS`].
-#[deprecated(note = "`UNITS_OF_OPTIONAL_SECTIONS` has all such units")]
+/// Some of [`ALL_OPTIONAL_UNITS`].
+#[deprecated(note = "`ALL_OPTIONAL_UNITS` has all such units")]
 pub const OPTIONAL_UNITS: [&str; 2] = [unit::ENTRANCE, unit::REGISTRY];
 
 /// Keys of resources. The id of a resource consists of a node's name and such a key.

@@ -4,6 +4,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Write as _,
     fs,
+    net::Ipv4Addr,
     path::{Path, PathBuf},
     process::{Command, Stdio},
     sync::{Arc, Mutex},
@@ -12,7 +13,7 @@ use std::{
 };
 
 use fmp::{
-    core::NodeName,
+    core::{NodeName, resource::VirtualMachine},
     planner::{Plan, codec},
     providers::{
         environment::{Local, LocalLink},
@@ -395,6 +396,12 @@ impl Lab {
                 });
             }
         });
+    }
+
+    /// Creates a virtual machine with these empty disks, and installs nothing on it.
+    pub(crate) fn create_vm(&self, name: &str, address: Ipv4Addr, disks: &[&str]) {
+        let vm = VirtualMachine { disks: disks.iter().map(|disk| disk.parse().expect("a serial number")).collect() };
+        self.runtime.block_on(self.local.create(&node(name), address, Some(&vm))).expect("it can be created");
     }
 
     /// Deletes a machine and all its data.

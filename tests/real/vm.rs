@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// The time limit for a run that creates the whole cluster, including the image of virtual machines.
-const BRING_UP: Duration = Duration::from_mins(25);
+pub(crate) const BRING_UP: Duration = Duration::from_mins(25);
 
 /// The beginning of each disk's path. The last letter of the disk's serial number follows.
 const DISK: &str = "/dev/disk/by-id/virtio-vm1-";
@@ -61,7 +61,7 @@ pub(crate) fn run_with_one_disk(lab: &Lab) {
     site.check_all_folders_are_on_the_volume();
     lab.fmp_for(&site.file, &["apply", "--yes"]).exits(0).says(&["in sync: nothing to do"]);
     let first = site.bytes();
-    site.resize("a", 4);
+    resize(lab, "a", 4);
     site.apply(&site.file, "grow");
     let second = site.bytes();
     assert!(second > first + (900 << 20), "a larger disk: {first}, {second}");
@@ -193,7 +193,7 @@ impl<'a> Site<'a> {
         self.apply(&with_spare, "extend");
         let second = self.bytes();
         assert!(second > first, "a disk more: {first}, {second}");
-        self.resize("b", 4);
+        resize(self.lab, "b", 4);
         self.apply(&with_spare, "grow");
         let third = self.bytes();
         assert!(third > second + (900 << 20), "a larger disk: {second}, {third}");
@@ -208,14 +208,6 @@ impl<'a> Site<'a> {
     /// Returns the size of the volume's file system in bytes.
     fn bytes(&self) -> u64 {
         self.sh("findmnt --noheadings --bytes --output SIZE --mountpoint /srv/fmp").trim().parse().expect("a size")
-    }
-
-    /// Enlarges a disk, as a person would.
-    fn resize(&self, disk: &str, gib: u64) {
-        let bytes = gib << 30;
-        ask_qemu(&[format!(r#"{{"execute":"block_resize","arguments":{{"device":"vm1-{disk}","size":{bytes}}}}}"#)]);
-        let asks = format!("test $(blockdev --getsize64 {DISK}{disk}) = {bytes}");
-        wait_for("the disk has grown", EVENT_TIMEOUT, || self.lab.try_sh(VM, &asks));
     }
 
     fn apply(&self, file: &Path, what: &str) {
@@ -330,8 +322,16 @@ fn file(lab: &Lab, name: &str, disks: &[&str]) -> PathBuf {
     file
 }
 
+/// Enlarges a disk, as a person would.
+pub(crate) fn resize(lab: &Lab, disk: &str, gib: u64) {
+    let bytes = gib << 30;
+    ask_qemu(&[format!(r#"{{"execute":"block_resize","arguments":{{"device":"vm1-{disk}","size":{bytes}}}}}"#)]);
+    let asks = format!("test $(blockdev --getsize64 {DISK}{disk}) = {bytes}");
+    wait_for("the disk has grown", EVENT_TIMEOUT, || lab.try_sh(VM, &asks));
+}
+
 /// Returns the folder of the virtual machine.
-fn machine() -> PathBuf {
+pub(crate) fn machine() -> PathBuf {
     Path::new("/var/lib/fmp-local").join(cluster()).join("machines").join(VM)
 }
 

@@ -10,6 +10,7 @@ mod platform;
 mod ports;
 mod programs;
 mod questions;
+mod root;
 mod settings;
 mod setup;
 mod size;
@@ -34,7 +35,7 @@ pub use version::{OF_VERSION, unmaintained_version};
 
 use crate::{
     Finding, KubeVersion, NodeName, Severity,
-    observed::{Fact, HostFacts, Observed},
+    observed::{Fact, Host, HostFacts, Observed},
     os::{self, Need},
     profile::{Profile, Size},
     role::packages,
@@ -65,6 +66,8 @@ struct CheckedHost<'a> {
     /// The kinds of packages (needs) that FMP installs on this host.
     installed: &'a BTreeSet<Need>,
     facts: &'a HostFacts,
+    /// Everything else that was observed on the host, if the caller has it.
+    seen: Option<&'a Host>,
 }
 
 /// A check of one host. It returns its findings.
@@ -119,6 +122,10 @@ const IMAGE_STORAGE_CHECKS: &[&str] = &[
 /// Checks one host, and returns the findings. A node that the specification does not contain has no requirements, and
 /// so no findings.
 pub fn host(spec: &Spec, name: &NodeName, facts: &HostFacts) -> Vec<Finding> {
+    findings_of_host(spec, name, facts, None)
+}
+
+fn findings_of_host(spec: &Spec, name: &NodeName, facts: &HostFacts, seen: Option<&Host>) -> Vec<Finding> {
     let Some(node) = spec.nodes.get(name) else { return Vec::new() };
     let profile = spec.profile_of(node);
     let size = profile.size(spec.machines, node.role);
@@ -143,6 +150,7 @@ pub fn host(spec: &Spec, name: &NodeName, facts: &HostFacts) -> Vec<Finding> {
         storage,
         installed,
         facts,
+        seen,
     };
     let is_applicable = |word: &str| node.role.is_of_kubernetes() || IMAGE_STORAGE_CHECKS.contains(&word);
     CHECKS.iter().filter(|(word, _)| is_applicable(word)).flat_map(|(word, check)| check(&checked_host(word))).collect()
@@ -171,7 +179,7 @@ pub fn all(spec: &Spec, observed: &Observed) -> Vec<Finding> {
     for name in spec.nodes.keys() {
         match observed.hosts.get(name) {
             Some(Fact::Known(seen)) => {
-                findings.extend(host(spec, name, &seen.facts));
+                findings.extend(findings_of_host(spec, name, &seen.facts, Some(seen)));
                 findings.extend(setup::findings(spec, name, seen));
                 hosts.insert(name, &seen.facts);
             }

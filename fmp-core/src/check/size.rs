@@ -5,14 +5,18 @@
 
 use std::fmt;
 
-use super::CheckedHost;
-use crate::{Finding, pod_room, profile::KernelIs, tree::Tree};
+use super::{
+    CheckedHost,
+    root::{Growth, growth},
+};
+use crate::{
+    Finding, pod_room,
+    profile::{DISK_GB, KernelIs},
+    tree::Tree,
+};
 
 /// The number of bytes in one GB of memory.
 const MEMORY_GB: u64 = 1 << 30;
-
-/// The number of bytes in one GB of disk.
-pub(super) const DISK_GB: u64 = 1_000_000_000;
 
 /// The beginnings of names of block devices that are no disks: memory, optical drives, and layers on top of other
 /// disks.
@@ -100,7 +104,11 @@ pub(super) fn root(host: &CheckedHost<'_>) -> Vec<Finding> {
     }
     let (found, least) = (BytesInUnit(found, DISK_GB), BytesInUnit(least, DISK_GB));
     let message = format!("the root file system has {found} GB, but {} requires {least} GB", host.requirement_source());
-    host.error(message, format!("enlarge the root file system to a disk of {wanted} GB"))
+    match growth(host, wanted) {
+        Growth::Planned => Vec::new(),
+        Growth::Possible(fix) => host.error(message, fix),
+        Growth::Impossible => host.error(message, format!("enlarge the root file system to a disk of {wanted} GB")),
+    }
 }
 
 pub(super) fn root_free(host: &CheckedHost<'_>) -> Vec<Finding> {

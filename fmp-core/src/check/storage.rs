@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use super::{
     CheckedHost,
-    size::{BytesInUnit, DISK_GB, reduced_by_percent},
+    root::{Growth, growth},
+    size::{BytesInUnit, reduced_by_percent},
 };
 use crate::{
     Finding,
     os::Need,
+    profile::DISK_GB,
     resource::{self, lvm},
     spec::Role,
 };
@@ -51,6 +53,12 @@ fn small_root(host: &CheckedHost<'_>) -> Vec<Finding> {
         BytesInUnit(found, DISK_GB),
         host.requirement_source()
     );
-    let fix = format!("name an empty disk under [nodes.{}.storage], with `kind = \"disk\"` under [storage]", host.name);
+    let fix = match growth(host, wanted) {
+        Growth::Planned => return Vec::new(),
+        Growth::Possible(fix) => fix,
+        Growth::Impossible => {
+            format!("name an empty disk under [nodes.{}.storage], with `kind = \"disk\"` under [storage]", host.name)
+        }
+    };
     host.warning(message, fix)
 }

@@ -2,6 +2,7 @@
 //! such a host, and names the finding that this causes.
 
 mod policies;
+mod root;
 mod setup;
 mod storage;
 mod unmet;

@@ -38,6 +38,9 @@ pub struct HostHealth {
     /// The devices of each UUID that several devices have, such as a disk and its copy. Only hosts with a volume are asked.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub disks_with_one_id: BTreeMap<String, BTreeSet<String>>,
+    /// What the root file system stands on. `None` if it can't grow, or if this is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub root: Option<super::RootSeen>,
 }
 
 /// Settings of a host that can keep pods from working: its DNS servers, its packet filter, and what other pod networks

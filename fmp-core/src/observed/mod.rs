@@ -13,6 +13,7 @@ mod object;
 mod observation;
 mod packages;
 mod pod_trust;
+mod root;
 mod volume;
 mod workload;
 
@@ -39,6 +40,7 @@ pub use key_uses::KeyUses;
 pub use observation::{Details, Observation};
 pub use packages::{PackageSeen, PackagesSeen};
 pub use pod_trust::PodTrust;
+pub use root::{LastPartition, RootSeen, RootVolume};
 use serde::{Deserialize, Serialize};
 pub use volume::{DirectorySeen, DiskSeen, DiskTrait, GroupSeen, MemberSeen, VolumeGroupSeen, VolumeNote, VolumeSeen};
 pub use workload::PodSet;

@@ -22,6 +22,9 @@ use strum::{VariantArray, VariantNames};
 
 use crate::{Digest, node::Role};
 
+/// The number of bytes in one GB of disk.
+pub(crate) const DISK_GB: u64 = 1_000_000_000;
+
 /// One edition of the requirements for a cluster, with the settings of its programs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]

@@ -26,6 +26,7 @@ mod pod_ranges;
 mod programs;
 mod recipe;
 mod renewal;
+mod root;
 mod service;
 #[cfg(test)]
 mod testing;
@@ -43,7 +44,7 @@ use self::{
     recipe::Recipe,
     this_node::ThisNode,
 };
-pub use self::{error::LowerError, keys::encryption_keys};
+pub use self::{error::LowerError, keys::encryption_keys, root::ROOT_FACTS};
 /// The shell functions that find the DNS servers which pods on a host can use. The script has to run in the root directory.
 pub const RESOLVER: &str = include_str!("data/resolver.sh");
 
@@ -177,12 +178,13 @@ struct NodeKind {
     role: Role,
     /// Whether the node's data is on separate disks.
     has_volume: bool,
+    grows_root: bool,
 }
 
 impl NodeKind {
     fn of(node: &Node) -> Self {
         let has_volume = node.role == Role::Work && !node.disks.is_empty();
-        Self { machine: node.machine, role: node.role, has_volume }
+        Self { machine: node.machine, role: node.role, has_volume, grows_root: node.grows_root }
     }
 }
 
@@ -249,7 +251,7 @@ fn check_pod_range(spec: &Spec, role: Role, pods: Option<Cidr>) -> Result<(), St
 }
 
 fn recipe<'a>(common: &'a Common<'_>, kind: NodeKind) -> Recipe<'a> {
-    let NodeKind { role, has_volume, machine: _ } = kind;
+    let NodeKind { role, has_volume, grows_root, machine: _ } = kind;
     let mut recipe = Recipe::new(common.spec);
     if role.is_of_kubernetes() {
         node::add(&mut recipe, common, role);
@@ -265,6 +267,9 @@ fn recipe<'a>(common: &'a Common<'_>, kind: NodeKind) -> Recipe<'a> {
         Role::Work if has_volume => node::volume::add(&mut recipe, common),
         Role::Work => {}
         Role::Images => images::add(&mut recipe, common),
+    }
+    if grows_root {
+        root::add(&mut recipe, common, role, has_volume);
     }
     entrance::add(&mut recipe, common, role);
     packages::add(&mut recipe, common, role, has_volume);

@@ -52,6 +52,8 @@ pub struct Node {
     /// The stable names of the disks for the node's data: `/dev/disk/by-id/…`. Only with LVM there can be more than
     /// one.
     pub disks: BTreeSet<String>,
+    /// Whether FMP extends the logical volume of the root file system to the size that the profile requires.
+    pub grows_root: bool,
 }
 
 /// How FMP connects to a node by SSH.
@@ -113,6 +115,7 @@ impl Node {
             runtimes,
             machine,
             disks,
+            grows_root,
         } = self;
         let SshTarget { host, port, user, host_key, identity } = ssh;
         _ = writeln!(text, "node {name} {role} {address}\nssh {user}@{host} {port}");
@@ -124,6 +127,9 @@ impl Node {
             MachineKind::Vm => _ = writeln!(text, "machine {}", machine.as_str()),
         }
         disks.iter().for_each(|disk| _ = writeln!(text, "disk {disk}"));
+        if *grows_root {
+            text.push_str("grow-root\n");
+        }
         labels.iter().for_each(|(key, value)| _ = writeln!(text, "label {key} {value}"));
         taints.iter().for_each(|taint| _ = writeln!(text, "taint {taint}"));
         if *takes_workloads {
@@ -364,6 +370,16 @@ const STORAGE: Table = Table {
             about: "One or more empty disks; more than one only with `storage.kind = \"lvm\"`. A disk can be added \
                     later, but not taken out.",
         },
+        Key {
+            name: "grow-root",
+            takes: Type::Switch,
+            presence: Presence::Default("false"),
+            only_for: &[],
+            example: "true",
+            change: Change::Free("the root file system grows while it is in use, and never shrinks"),
+            about: "Whether FMP extends the root's logical volume to the size that the profile requires, from free space \
+                    of its volume group. A node of any role can have it, also without `[storage]`.",
+        },
     ],
 };
 
@@ -408,6 +424,7 @@ pub(super) struct RawNode {
     has_user: bool,
     /// The disk under the key `disk`, or the disks under the key `disks`.
     pub(super) disks: Vec<Spanned<String>>,
+    grows_root: bool,
 }
 
 impl RawNode {
@@ -449,6 +466,7 @@ impl RawNode {
             kubelet: group.kubelet.into_iter().map(|(name, value)| (name, value.into_inner())).collect(),
             machine: self.keys.machine.map_or(MachineKind::Container, Spanned::into_inner),
             disks: self.disks.into_iter().map(Spanned::into_inner).collect(),
+            grows_root: self.grows_root,
         })
     }
 }
@@ -494,7 +512,7 @@ fn node_name(key: &Spanned<&str>) -> Result<NodeName, Problem> {
 
 fn node(name: &Spanned<&str>, section: &Section<'_>) -> RawNode {
     let labels = section.section("labels");
-    let ssh = section.section("ssh");
+    let (ssh, storage) = (section.section("ssh"), section.section("storage"));
     let has = |name: &str| ssh.entries().any(|(key, _)| *key.get_ref() == name);
     RawNode {
         place: name.span(),
@@ -504,7 +522,8 @@ fn node(name: &Spanned<&str>, section: &Section<'_>) -> RawNode {
         labelled: labels.place_in_file(),
         has_port: has("port"),
         has_user: has("user"),
-        disks: disks(&section.section("storage")),
+        disks: disks(&storage),
+        grows_root: storage.value("grow-root", values::switch).is_some_and(Spanned::into_inner),
     }
 }
 

@@ -4,7 +4,7 @@ use fmp_core::{
     Finding, NodeName, Severity,
     check::CLUSTER,
     observed::{Fact, Host},
-    role::paths::unit::{ENTRANCE, REGISTRY},
+    role::paths::unit::{ENTRANCE, REGISTRY, ROOT},
     spec::{Role, Spec},
 };
 
@@ -98,6 +98,7 @@ fn is_wanted(spec: &Spec, name: &NodeName, unit: &str) -> bool {
         (ENTRANCE, Some(Role::Work)) => spec.apps_entrance.shared().is_some(),
         (ENTRANCE, _) => false,
         (REGISTRY, role) => role == Some(Role::Images),
+        (ROOT, _) => spec.nodes.get(name).is_some_and(|node| node.grows_root),
         _ => true,
     }
 }

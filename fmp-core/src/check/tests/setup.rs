@@ -13,17 +13,7 @@ fn setup_findings(mode: &str, extra: &str, change: impl FnOnce(&mut HostHealth))
     let spec = spec::parse("cluster.toml", &text, &Profiles::shipped()).unwrap_or_else(|found| panic!("{found:?}"));
     let node: NodeName = "work-1".parse().unwrap();
     let link = Link { mtu: 1500, addresses: [spec.nodes[&node].address].into() };
-    let mut health = HostHealth {
-        disks_with_one_id: [].into(),
-        backups: None,
-        file_systems: BTreeMap::new(),
-        links: [("eth0".to_owned(), link)].into(),
-        routes: BTreeSet::new(),
-        etcd_fsync: Fact::Absent,
-        name: Fact::Absent,
-        entrances: Fact::Absent,
-        setup: HostSetup::default(),
-    };
+    let mut health = HostHealth { links: [("eth0".to_owned(), link)].into(), ..empty_health() };
     change(&mut health);
     let host = new_host(facts_without_problems(&spec, "work-1"), health);
     let findings = super::super::setup::findings(&spec, &node, &host);
@@ -33,7 +23,22 @@ fn setup_findings(mode: &str, extra: &str, change: impl FnOnce(&mut HostHealth))
         .collect()
 }
 
-fn new_host(facts: HostFacts, health: HostHealth) -> Host {
+pub(super) fn empty_health() -> HostHealth {
+    HostHealth {
+        disks_with_one_id: [].into(),
+        root: None,
+        backups: None,
+        file_systems: BTreeMap::new(),
+        links: BTreeMap::new(),
+        routes: BTreeSet::new(),
+        etcd_fsync: Fact::Absent,
+        name: Fact::Absent,
+        entrances: Fact::Absent,
+        setup: HostSetup::default(),
+    }
+}
+
+pub(super) fn new_host(facts: HostFacts, health: HostHealth) -> Host {
     Host {
         facts,
         cluster_id: Fact::Absent,

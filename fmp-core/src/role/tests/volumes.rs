@@ -156,3 +156,22 @@ fn disks_joined_by_lvm_are_one_volume() {
     assert_ne!(group.disks[0].id, group.disks[1].id);
     assert_eq!(group.disks[1].id, one.group.unwrap().disks[0].id);
 }
+
+#[test]
+fn a_root_grows_to_the_size_that_its_node_needs() {
+    let mut spec = cluster_with_disk(&["/var/lib/kubelet"]);
+    spec.profile.storage.root_gb = 40;
+    spec.profile.storage.root_enough_gb = 350;
+    for name in ["main-1", "work-1", "work-2"] {
+        spec.nodes.get_mut(name).unwrap().grows_root = true;
+    }
+    let desired = lowered(&spec);
+    let find = |name, unit| desired.find(&ResourceId::node(&node(name), paths::key::unit(unit)));
+    for (name, gb) in [("main-1", 40), ("work-1", 40), ("work-2", 350)] {
+        let unit = text(&desired, name, "/etc/systemd/system/fmp-root.service");
+        assert!(unit.contains(&format!(" {gb}000000000\n")), "{name}: {unit}");
+        let before_containerd = desired.dependencies(find(name, paths::unit::CONTAINERD).unwrap());
+        assert!(before_containerd.contains(&find(name, paths::unit::ROOT).unwrap()), "{name}");
+    }
+    assert_eq!(find("main-2", paths::unit::ROOT), None);
+}

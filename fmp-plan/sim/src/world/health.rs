@@ -108,6 +108,7 @@ impl World {
         };
         Some(HostHealth {
             disks_with_one_id: [].into(),
+            root: None,
             file_systems: BTreeMap::new(),
             links: [(LINK.0.to_owned(), link)].into(),
             routes: self.routes(node, host),

@@ -22,6 +22,7 @@ fn lab(newest: [Option<u64>; 3]) -> Lab {
         let newest = newest.map_or(Fact::Absent, Fact::Known);
         lab.host(name).health = Some(HostHealth {
             disks_with_one_id: [].into(),
+            root: None,
             file_systems: BTreeMap::new(),
             links: BTreeMap::new(),
             routes: [].into(),

@@ -38,6 +38,7 @@ fn answer(lab: &mut Lab) {
         let room = FileSystem { bytes: 100_000_000_000, free_bytes: 50_000_000_000, inodes: 1_000, free_inodes: 500 };
         lab.host(name.as_str()).health = Some(HostHealth {
             disks_with_one_id: [].into(),
+            root: None,
             backups: None,
             file_systems: [("/var/lib/containerd".to_owned(), room)].into(),
             links: [("eth0".to_owned(), Link { mtu: 1500, addresses: [*address].into() })].into(),

@@ -2,7 +2,12 @@
 
 use std::{collections::BTreeSet, fmt::Write as _};
 
-use fmp_core::{paths, profile::Directories, resource::Holding, role::RESOLVER};
+use fmp_core::{
+    paths,
+    profile::Directories,
+    resource::Holding,
+    role::{RESOLVER, ROOT_FACTS},
+};
 use fmp_exec::provider::HostQuestions;
 
 use super::{facts::sysctl_path, health};
@@ -140,6 +145,7 @@ pub(super) fn script(ask: &HostQuestions, directories: &Directories, nonce: &str
     }
     if ask.health.is_some() {
         script.push_str(RESOLVER);
+        script.push_str(ROOT_FACTS);
         script.push_str(HEALTH);
     }
     script.push_str(PROBE);

@@ -12,7 +12,7 @@ use std::{
 use fmp_core::{
     host_program::backup::id_and_time_of_backup,
     net::Cidr,
-    observed::{BackupsSeen, Fact, FileSystem, HostHealth, HostSetup, Latencies, Link, NameAnswer, Route},
+    observed::{BackupsSeen, Fact, FileSystem, HostHealth, HostSetup, Latencies, Link, NameAnswer, RootSeen, Route},
 };
 use fmp_exec::provider::{BackupQuestion, HealthQuestion, NameQuestion};
 
@@ -80,6 +80,7 @@ pub(super) fn read(sections: &Sections<'_>, ask: &HealthQuestion, now: i64) -> R
         setup: told.setup(),
         backups: ask.backups.as_ref().map(|ask| told.backups(ask, now)),
         disks_with_one_id: told.disks_with_one_id(),
+        root: RootSeen::read(&told.values("root").filter_map(|line| line.split_once('\t')).collect::<Vec<_>>()),
     })
 }
 

@@ -47,6 +47,7 @@ disk_ids() { timeout -s KILL 5 blkid -c /dev/null -s UUID 2>/dev/null | sed "s/^
 
 health_facts() {
     setup_facts
+    root_facts | sed "s/^/root$tab/"
     [ ! -s ./var/lib/fmp/ledger/volume ] || disk_ids
     [ -z "$backup_directory" ] || backup_facts
     # shellcheck disable=SC2086

@@ -25,11 +25,12 @@ pub(super) const KERNEL: &str = "vmlinuz";
 pub(super) const INITRD: &str = "initrd.img";
 
 /// The packages that virtual machines have in addition to the packages of containers: a kernel, device management, and programs
-/// for volumes.
-const PACKAGES: &[&str] = &["initramfs-tools", "linux-image-cloud-amd64", "lvm2", "udev", "xfsprogs"];
+/// for volumes and for NFS.
+const PACKAGES: &[&str] =
+    &["initramfs-tools", "linux-image-cloud-amd64", "lvm2", "nfs-common", "nfs-kernel-server", "udev", "xfsprogs"];
 
 /// The units that are masked in virtual machines. Nightly maintenance would change a machine from day to day. The cluster has its
-/// own haproxy. The console is not used for logins.
+/// own haproxy. The console is not used for logins. A machine is an NFS server only after a person has unmasked that unit.
 const MASKED_UNITS: &[&str] = &[
     "apt-daily-upgrade.timer",
     "apt-daily.timer",
@@ -39,6 +40,7 @@ const MASKED_UNITS: &[&str] = &[
     "fstrim.timer",
     "getty@tty1.service",
     "haproxy.service",
+    "nfs-server.service",
     "serial-getty@ttyS0.service",
     "systemd-networkd.service",
 ];

@@ -7,7 +7,7 @@
 mod disks;
 mod image;
 
-use std::{net::Ipv4Addr, path::Path, time::Duration};
+use std::{fs, net::Ipv4Addr, path::Path, time::Duration};
 
 pub(super) use self::{disks::create, image::ensure};
 use super::{EnvironmentError, tool::arg};
@@ -25,6 +25,9 @@ const QEMU: &str = "qemu-system-x86_64";
 const CPUS: &str = "2";
 const MEMORY: &str = "2048";
 
+/// The file in a machine's folder that names another device for the root file system, such as a logical volume.
+const ROOT: &str = "root-device";
+
 /// Whether the machine in `folder` is a virtual machine.
 pub(super) fn is(folder: &Path) -> bool {
     folder.join(image::LINK).is_symlink()
@@ -36,6 +39,7 @@ pub(super) fn command(folder: &Path, cable: &str, address: Ipv4Addr) -> Result<V
     let image = folder.join(image::LINK);
     // The MAC address must differ between the machines of a network, so it contains the machine's address.
     let [a, b, c, d] = address.octets();
+    let root = fs::read_to_string(folder.join(ROOT)).unwrap_or_else(|_| disks::system().disk());
     let plain = [
         QEMU,
         "-accel",
@@ -61,7 +65,7 @@ pub(super) fn command(folder: &Path, cable: &str, address: Ipv4Addr) -> Result<V
         "-initrd".to_owned(),
         arg(&image.join(image::INITRD)).to_owned(),
         "-append".to_owned(),
-        format!("root={} rw console=ttyS0 net.ifnames=0 panic=10", disks::system().disk()),
+        format!("root={} rw console=ttyS0 net.ifnames=0 panic=10", root.trim()),
         "-netdev".to_owned(),
         format!("tap,id=net,ifname={cable},script=no,downscript=no"),
         "-device".to_owned(),
