@@ -47,6 +47,7 @@ mod renewal;
 mod replace;
 mod resize;
 mod restore;
+mod root;
 mod rotation;
 mod route;
 mod runner;
@@ -143,6 +144,7 @@ const CHECKS: &[Check] = &[
     Check { name: "real_full_vxlan", begin: Begin::Nothing, minutes: 15, run: vxlan::run },
     Check { name: "real_full_vm", begin: Begin::Nothing, minutes: 60, run: vm::run },
     Check { name: "real_full_disk", begin: Begin::Nothing, minutes: 60, run: vm::run_with_one_disk },
+    Check { name: "real_full_root", begin: Begin::Nothing, minutes: 60, run: root::run },
     Check { name: "real_full_platform", begin: Begin::Nothing, minutes: 60, run: standin::run },
     // This check must be the last one, because it leaves no cluster behind.
     Check { name: "real_destroy", begin: Begin::InSync, minutes: 20, run: destroy::run },
