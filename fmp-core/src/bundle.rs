@@ -88,7 +88,7 @@ pub enum SourceKind {
     C,
     /// The artifact is a file from a Debian package.
     Deb,
-    /// The artifacts are whole packages of Debian or of a system that is derived from Debian.
+    /// The artifacts are whole packages of an operating system: those of Debian, or RPMs.
     Debs,
     /// The artifact is a file on the operator's computer.
     File,

@@ -73,6 +73,45 @@ fn take_text_and_number<'a>(part: &mut &'a str) -> (Vec<i32>, usize, &'a str) {
     (text.bytes().map(weight).chain([0]).collect(), number.len(), number)
 }
 
+/// Compares two versions of an RPM package in the form `VERSION-RELEASE`, as rpm does.
+pub fn compare_rpm_versions(one: &str, other: &str) -> Ordering {
+    fn parts(version: &str) -> [Vec<RpmSegment<'_>>; 2] {
+        <[&str; 2]>::from(version.rsplit_once('-').unwrap_or((version, ""))).map(rpm_segments)
+    }
+    parts(one).cmp(&parts(other))
+}
+
+/// A part of a version for rpm. The variants are in rpm's order.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum RpmSegment<'a> {
+    Tilde,
+    End,
+    Caret,
+    Letters(&'a str),
+    /// The number of digits without leading zeros, and these digits.
+    Number(usize, &'a str),
+}
+
+/// Splits a version into its segments. All other characters only separate them.
+fn rpm_segments(mut rest: &str) -> Vec<RpmSegment<'_>> {
+    let mut segments = Vec::new();
+    while let Some(first) = rest.chars().next() {
+        let run = |is_part: fn(&char) -> bool| rest.find(|c| !is_part(&c)).unwrap_or(rest.len());
+        let length = run(char::is_ascii_digit).max(run(char::is_ascii_alphabetic)).max(first.len_utf8());
+        let (text, after) = rest.split_at(length);
+        let number = text.trim_start_matches('0');
+        segments.extend(match first {
+            '~' => Some(RpmSegment::Tilde),
+            '^' => Some(RpmSegment::Caret),
+            '0'..='9' => Some(RpmSegment::Number(number.len(), number)),
+            _ => first.is_ascii_alphabetic().then_some(RpmSegment::Letters(text)),
+        });
+        rest = after;
+    }
+    segments.push(RpmSegment::End);
+    segments
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -89,5 +128,19 @@ mod tests {
             }
         }
         assert!(compare_debian_versions("0:1.01-0", "1.1").is_eq());
+    }
+
+    /// `rpm.vercmp` of rpm 4.18 has confirmed this order.
+    #[test]
+    fn versions_are_in_the_order_of_rpm() {
+        let ascending = "1.0~rc1-1 1.0-3.el8 1.0-3.el8.1 1.0-3.el8_6 1.0-3.el8_6.1 1.0-3.el8_10 1.0-3.1.el8 1.0-10.el8 \
+                         1.0^git1-1 1.0a-1 1.0.1-1 1.9-1 1.10-1";
+        let all: Vec<&str> = ascending.split_whitespace().collect();
+        for (at, one) in all.iter().enumerate() {
+            for (other_at, other) in all.iter().enumerate() {
+                assert_eq!(compare_rpm_versions(one, other), at.cmp(&other_at), "{one} and {other}");
+            }
+        }
+        assert!(compare_rpm_versions("1.01-1_a", "1.1-1.a").is_eq());
     }
 }

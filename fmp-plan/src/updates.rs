@@ -6,10 +6,10 @@ use fmp_core::{
     NodeName,
     graph::Desired,
     observed::{Host, Observed, PackageSeen},
-    os::{self, Fit},
+    os::{self, Fit, Manager},
     resource::{Package, PackageFile, PackageSource, Resource},
     spec::{Packages, Role, Spec},
-    updates::{Pending, compare_debian_versions},
+    updates::{Pending, compare_debian_versions, compare_rpm_versions},
 };
 
 use crate::{Action, Step, action::PackagesFrom};
@@ -47,8 +47,12 @@ pub fn pending<'a>(
 /// The files of the bundle that update packages of `host`, with the dependencies that these may newly have.
 fn newer_files(host: &Host, wanted: &[&Package]) -> Vec<PackageFile> {
     let Some((system, Fit::Same)) = os::of_host(&host.facts) else { return Vec::new() };
+    let compare = match system.manager {
+        Manager::Dpkg => compare_debian_versions,
+        Manager::Rpm => compare_rpm_versions,
+    };
     let is_newer = |file: &PackageFile| match installed(host, file) {
-        Some(PackageSeen::Installed(version)) => compare_debian_versions(&file.version, version).is_gt(),
+        Some(PackageSeen::Installed(version)) => compare(&file.version, version).is_gt(),
         Some(PackageSeen::Partly(_)) => true,
         None => false,
     };

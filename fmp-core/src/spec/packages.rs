@@ -52,10 +52,7 @@ const PACKAGES: Table = Table {
                 word: "repository",
                 about: "FMP installs them from the package repositories that the host is set up with",
             },
-            Word {
-                word: "bundle",
-                about: "FMP installs them from the bundle, for hosts without a repository; not for Rocky Linux",
-            },
+            Word { word: "bundle", about: "FMP installs them from the bundle, for hosts without a repository" },
         ]),
         presence: Presence::Default("\"none\""),
         only_for: &[],

@@ -218,11 +218,10 @@ fn an_invalid_release_is_refused_with_the_reason() {
 }
 
 #[test]
-fn packages_need_a_known_system_with_dpkg() {
+fn packages_need_a_known_system() {
     let packages = |lines: &str| parse_error(&format!("[release.packages.debs]\n{lines}"));
     for (lines, why) in [
-        ("systems = [\"rocky-8.6\"]\nneeds = []", "`rocky-8.6` is not a known system with Debian packages"),
-        ("systems = [\"debian-3\"]\nneeds = []", "`debian-3` is not a known system with Debian packages"),
+        ("systems = [\"debian-3\"]\nneeds = []", "`debian-3` is not a known system"),
         ("systems = []\nneeds = []\nsources = { \"arch\" = \"a\" }", "`arch` is not a known system"),
         ("systems = []\nneeds = [\"emacs\"]", "line 3 of bundle.toml is wrong"),
     ] {

@@ -7,7 +7,7 @@ use std::{
 
 use fmp_core::{
     bundle::{ArtifactName, Kind, SourceKind},
-    os::{self, Manager, Need},
+    os::{self, Need},
     profile::KubeMinor,
     resource::{ImageName, full_reference},
     text,
@@ -325,8 +325,7 @@ impl RawDeb {
 impl RawDebs {
     fn source(self) -> Result<Source, BadRelease> {
         let Self { systems, needs, sources, as_of } = self;
-        let is_dpkgs = |word: &str| os::named(word).is_some_and(|system| system.manager == Manager::Dpkg);
-        match systems.iter().chain(sources.keys()).find(|word| !is_dpkgs(word)) {
+        match systems.iter().chain(sources.keys()).find(|word| os::named(word).is_none()) {
             Some(word) => Err(BadRelease::System(word.clone())),
             None => Ok(Source::Debs(Debs { systems, needs, sources, as_of })),
         }

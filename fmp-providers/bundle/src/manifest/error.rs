@@ -85,8 +85,8 @@ pub enum BadRelease {
     /// have their own names and versions.
     #[error("a release with `debs` can't have `version`, `image`, `artifacts` or another source")]
     Debs,
-    /// The name of an operating system is unknown, or this system does not use dpkg.
-    #[error("`{0}` is not a known system with Debian packages, such as `debian-12`")]
+    /// The name of an operating system is unknown.
+    #[error("`{0}` is not a known system, such as `debian-12` or `rocky-9`")]
     System(String),
     /// A source does not name every artifact of the release.
     #[error("`{artifact}` is missing in `{table}`")]

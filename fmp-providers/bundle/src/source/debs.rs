@@ -2,7 +2,7 @@
 //!
 //! This computer's apt resolves and verifies the packages. apt gets a separate state, which describes a minimal machine. This
 //! machine has the packages of priority `required`, and the packages that FMP's data about the system calls minimal. apt installs
-//! nothing on this computer and needs no root rights.
+//! nothing on this computer and needs no root rights. The module `rpms` does the same for systems with RPM.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,17 +14,17 @@ use std::{
 
 use fmp_core::{
     bundle::{ArtifactName, Kind, PackageOf},
-    os::{self, Fit, Need, Release, System},
+    os::{self, Fit, Manager, Need, Release, System},
 };
 
-use super::{BuildContext, MadeArtifact, SourceError, deb};
+use super::{BuildContext, MadeArtifact, SourceError, deb, rpms};
 use crate::{manifest::Debs, tool};
 
 /// The time limit for a download. Lists of 15 MB and packages of 100 MB over a connection of 0.6 Mbit/s take less time.
-const DOWNLOAD_LIMIT: Duration = Duration::from_mins(30);
+pub(super) const DOWNLOAD_LIMIT: Duration = Duration::from_mins(30);
 
 /// The time limit for commands that need no network.
-const LOCAL_LIMIT: Duration = Duration::from_mins(5);
+pub(super) const LOCAL_LIMIT: Duration = Duration::from_mins(5);
 
 /// The name and the version of a package.
 type Package = (String, String);
@@ -34,6 +34,10 @@ pub(super) fn make(context: BuildContext<'_>, debs: &Debs, scratch: &Path) -> Re
     let mut pieces = Vec::new();
     for word in &debs.systems {
         let system = os::named(word).ok_or_else(|| SourceError::System(word.clone()))?;
+        if system.manager == Manager::Rpm {
+            pieces.extend(rpms::make(context, debs, system, &scratch.join(word))?);
+            continue;
+        }
         let apt = Apt::new(context, debs, system, &scratch.join(word))?;
         apt.install_the_minimum()?;
         let mut needed: BTreeMap<Package, BTreeSet<Need>> = BTreeMap::new();
@@ -184,8 +188,8 @@ fn is_this_computers_system(system: &System) -> bool {
 
 /// Returns the name of a package's artifact. Characters of the package's name that are not allowed in an artifact's name are
 /// replaced.
-fn artifact(system: &str, package: &str) -> Result<ArtifactName, SourceError> {
-    let name = format!("{system}-{package}").replace('.', "-").replace('+', "plus");
+pub(super) fn artifact(system: &str, package: &str) -> Result<ArtifactName, SourceError> {
+    let name = format!("{system}-{package}").to_ascii_lowercase().replace(['.', '_'], "-").replace('+', "plus");
     name.parse().map_err(|_| SourceError::Resolved(name))
 }
 

@@ -14,6 +14,7 @@ mod oci;
 mod own;
 mod packages;
 mod registry;
+mod rpms;
 mod sums;
 mod url;
 
@@ -177,8 +178,8 @@ pub enum SourceError {
         /// The digest of the file.
         found: Digest,
     },
-    /// The name of an operating system is unknown, or this system has no Debian packages.
-    #[error("FMP knows no Debian packages for the system `{0}`")]
+    /// The name of an operating system is unknown.
+    #[error("FMP knows no packages for the system `{0}`")]
     #[diagnostic(help("use a name such as `debian-12` or `ubuntu-22.04`"))]
     System(String),
     /// `bundle.toml` has no list of repositories for an operating system that this computer does not run.
@@ -187,8 +188,14 @@ pub enum SourceError {
         "add a list of its repositories next to `systems` in bundle.toml: `sources = {{ \"SYSTEM\" = \"sources.list\" }}`"
     ))]
     Repository(String),
-    /// The output of apt has an unexpected form.
-    #[error("apt's output about `{0}` can't be understood")]
+    /// `bundle.toml` has no list of repositories for an operating system with RPM.
+    #[error("bundle.toml names no repositories for `{0}`")]
+    #[diagnostic(help(
+        "name a file in the format of dnf next to `systems`: `sources = {{ \"{0}\" = \"rocky.repo\" }}`"
+    ))]
+    RpmRepository(String),
+    /// The output of apt or rpm has an unexpected form.
+    #[error("the package manager's output about `{0}` can't be understood")]
     #[diagnostic(help(
         "run this again, since the mirror may be changing just now; if it fails again, please report it"
     ))]

@@ -15,6 +15,7 @@ mod program;
 mod recorded;
 mod relays;
 mod restore;
+mod rpms;
 mod saved;
 mod secrets;
 mod survivor;

@@ -51,13 +51,17 @@ unlock
 
 temps=$folder
 mkdir -p "$folder" || exit 1
+kind=deb joint==
+[ "$manager" != rpm ] || kind=rpm joint=-
 while [ $# -gt 0 ]; do
     # A package is about four times as large when it is unpacked.
     room $(($2 * 5)) "$folder/$1"
-    head -c "$2" >"$folder/$1.deb" || exit 1
-    [ "$(sum "$folder/$1.deb")" = "$3" ] || answer torn
+    head -c "$2" >"$folder/$1.$kind" || exit 1
+    [ "$(sum "$folder/$1.$kind")" = "$3" ] || answer torn
     # A package that someone has updated meanwhile must not go back.
-    case "$wanted" in *" $1="*) case "$outdated" in *" $1="*) ;; *) rm "$folder/$1.deb" ;; esac ;; esac
+    for package in $wanted; do
+        [ "${package%%=*}" != "$1" ] || case "$outdated " in *" $1$joint${package#*=} "*) ;; *) rm "$folder/$1.$kind" ;; esac
+    done
     shift 3
 done
 
