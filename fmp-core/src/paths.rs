@@ -91,6 +91,18 @@ pub fn inventory(kind: &str) -> String {
 /// The namespace of the pods that create the folders of volumes. It has nothing else.
 pub const VOLUME_HELPERS: &str = "fmp-volumes";
 
+/// The `StorageClass` of volumes on single nodes.
+pub const LOCAL_CLASS: &str = "local-path";
+
+/// Where nodes mount the cluster's folder of a shared file system.
+pub const SHARE: &str = "/srv/fmp-shared";
+
+/// The folder with the shared volumes. It is a plain file while the share is not mounted, so that no pod can write there.
+pub const SHARED_VOLUMES: &str = "/srv/fmp-shared/volumes";
+
+/// The file with the id of the share that the node has mounted.
+pub const SHARE_NOTE: &str = "/var/lib/fmp/share";
+
 /// The objects with the rights of the client that flanneld uses on all nodes. Since version 2 of the settings, flanneld
 /// uses the client of the kubelet on its node, and these objects are deleted.
 pub const FLANNELD_RIGHTS: [&str; 2] = ["ClusterRole//fmp:flanneld", "ClusterRoleBinding//fmp:flanneld"];
@@ -129,6 +141,8 @@ pub mod unit {
     pub const RENEWAL_TIMER: &str = "fmp-renew.timer";
     /// The unit that extends the root file system and then ends.
     pub const ROOT: &str = "fmp-root.service";
+    /// The unit that keeps the shared file system mounted.
+    pub const SHARE: &str = "fmp-share.service";
     /// The unit of the kubelet.
     pub const KUBELET: &str = "kubelet.service";
 }
@@ -353,7 +367,7 @@ pub fn unit_file(name: &str) -> String {
 }
 
 /// Units that a node may no longer need after a change of `cluster.toml`. FMP then stops them.
-pub const ALL_OPTIONAL_UNITS: &[&str] = &[unit::BACKUP_TIMER, unit::ENTRANCE, unit::REGISTRY, unit::ROOT];
+pub const ALL_OPTIONAL_UNITS: &[&str] = &[unit::BACKUP_TIMER, unit::ENTRANCE, unit::REGISTRY, unit::ROOT, unit::SHARE];
 
 /// Some of [`ALL_OPTIONAL_UNITS`].
 #[deprecated(note = "`ALL_OPTIONAL_UNITS` has all such units")]

@@ -13,6 +13,7 @@ mod questions;
 mod root;
 mod settings;
 mod setup;
+mod share;
 mod size;
 mod storage;
 mod system;
@@ -30,6 +31,7 @@ use std::{
 };
 
 pub use questions::{Questions, questions};
+pub use share::different_shares;
 pub use trials::{Connection, Port, ProgramRefusal, TrialResults, Trials, trials};
 pub use version::{OF_VERSION, unmaintained_version};
 
@@ -63,6 +65,8 @@ struct CheckedHost<'a> {
     ingress: &'static [u16],
     /// How FMP uses the disks of work nodes. `None` if it uses no disks.
     storage: Option<&'a Storage>,
+    /// The program that the host needs to mount the shared file system.
+    mount_program: Option<&'static str>,
     /// The kinds of packages (needs) that FMP installs on this host.
     installed: &'a BTreeSet<Need>,
     facts: &'a HostFacts,
@@ -93,6 +97,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("root", size::root),
     ("root-free", size::root_free),
     ("selinux", system::selinux),
+    (share::CHECK, share::missing_program),
     ("storage", storage::storage),
     ("swap", system::swap),
     ("sysctl", programs::sysctls),
@@ -148,6 +153,7 @@ fn findings_of_host(spec: &Spec, name: &NodeName, facts: &HostFacts, seen: Optio
         virtual_addresses,
         ingress,
         storage,
+        mount_program: share::program(spec, node.role),
         installed,
         facts,
         seen,
@@ -189,6 +195,7 @@ pub fn all(spec: &Spec, observed: &Observed) -> Vec<Finding> {
         }
     }
     findings.extend(cluster(spec, &hosts));
+    findings.extend(different_shares(spec, observed));
     findings.extend(network::policies(spec, observed));
     findings.extend(unmaintained_version(spec, observed));
     findings.sort();

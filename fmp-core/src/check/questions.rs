@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{entrance, ports, programs};
+use super::{entrance, ports, programs, share};
 use crate::{
     profile::{Ports, Profile},
     spec::{Role, Spec},
@@ -38,6 +38,7 @@ pub fn questions(spec: &Spec, profile: &Profile, role: Role) -> Questions {
         questions.programs.extend(entrance::PROGRAMS.map(str::to_owned));
         questions.ports.extend(shared.port.map(|port| Ports(port..=port)));
     }
+    questions.programs.extend(share::program(spec, role).map(str::to_owned));
     questions.ports.extend(entrance::ingress(spec, role).iter().map(|port| Ports(*port..=*port)));
     questions
 }

@@ -1,11 +1,12 @@
 //! Reports manifests that need something which no component and no other manifest provides: volume claims without a
-//! `StorageClass`, and Ingresses without an ingress controller. Their pods never start, or clients can't reach them.
+//! fitting `StorageClass`, and Ingresses without an ingress controller. Their pods never start, or clients can't reach them.
 
 use std::collections::BTreeMap;
 
 use super::{CLUSTER, finding};
 use crate::{
     Finding, Severity,
+    paths::LOCAL_CLASS,
     platform::Platform,
     resource::Object,
     spec::{Ingress, Spec, Volumes},
@@ -14,9 +15,6 @@ use crate::{
 
 /// The annotation of the `StorageClass` that applies to claims without one.
 const DEFAULT_CLASS: &str = "storageclass.kubernetes.io/is-default-class";
-
-/// The `StorageClass` of the component `volumes`.
-const LOCAL_PATH: &str = "local-path";
 
 /// The largest number of objects that a finding names.
 const MAX_NAMED_OBJECTS: usize = 3;
@@ -27,17 +25,47 @@ pub(super) fn needs(spec: &Spec) -> Vec<Finding> {
     let own = spec.components.manifests.values().flat_map(|bundled| bundled.objects.iter().cloned());
     let all = own.chain(spec.platform.iter().flat_map(Platform::objects));
     let objects: Vec<(Object, Tree)> = all.map(|object| (object.clone(), object.tree())).collect();
-    claims(spec, &objects).into_iter().chain(ingresses(spec, &objects)).collect()
+    [claims(spec, &objects), shared_claims(spec, &objects), ingresses(spec, &objects)].into_iter().flatten().collect()
 }
 
-fn claims(spec: &Spec, objects: &[(Object, Tree)]) -> Option<Finding> {
-    // The names of all storage classes, each with whether it is the default class.
+/// The names of all storage classes, each with whether it is a default class.
+fn classes<'a>(spec: &'a Spec, objects: &'a [(Object, Tree)]) -> BTreeMap<&'a str, bool> {
     let mut classes: BTreeMap<&str, bool> =
         objects.iter().filter(|(object, _)| object.kind() == "StorageClass").map(class).collect();
     match spec.components.volumes {
-        Volumes::LocalPath { .. } => _ = classes.insert(LOCAL_PATH, true),
+        Volumes::LocalPath { .. } => _ = classes.insert(LOCAL_CLASS, true),
         Volumes::None => {}
     }
+    classes.extend(spec.components.shared_volumes.iter().map(|shared| (&*shared.class, false)));
+    classes
+}
+
+/// Reports claims for several nodes that would get no volume, or one on a single node.
+fn shared_claims(spec: &Spec, objects: &[(Object, Tree)]) -> Option<Finding> {
+    let mut others = classes(spec, objects);
+    if spec.components.volumes != Volumes::None {
+        others.remove(LOCAL_CLASS);
+    }
+    let is_unmet = |claim: &Tree| {
+        let mut modes = items(claim.get("accessModes")).iter().filter_map(Tree::text);
+        let has_class = match claim.get("storageClassName").and_then(Tree::text) {
+            Some(class) => class.is_empty() || others.contains_key(class),
+            None => others.values().any(|is_default| *is_default),
+        };
+        modes.any(|mode| mode.ends_with("Many")) && !has_class && claim.get("volumeName").is_none()
+    };
+    let unmet = objects.iter().filter(|(_, tree)| claims_in(tree).into_iter().any(is_unmet));
+    let unmet = unmet.map(|(object, _)| &*object.key).collect::<Vec<_>>().join(", ");
+    let message = format!("volumes are claimed for several nodes at once, which needs a shared file system: {unmet}");
+    let fix = match &spec.components.shared_volumes {
+        Some(shared) => format!("write `storageClassName: {}` into these claims", shared.class),
+        None => "name an NFS server under [components.volumes.shared], and its class in these claims".to_owned(),
+    };
+    (!unmet.is_empty()).then(|| finding(CLUSTER, "volumes", Severity::Warning, message, fix))
+}
+
+fn claims(spec: &Spec, objects: &[(Object, Tree)]) -> Option<Finding> {
+    let classes = classes(spec, objects);
     let is_met = |class: Option<&str>| match class {
         // An empty class name asks for a volume that the user creates by hand.
         Some("") => true,

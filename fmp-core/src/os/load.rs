@@ -64,7 +64,7 @@ pub(super) fn read(word: &str, text: &str) -> Result<System, SystemError> {
         table = whole;
     }
     let system: System = table.try_into().map_err(|source: toml::de::Error| error(&source.to_string()))?;
-    let missing = Need::ALL.into_iter().find(|need| !system.needs.contains_key(need));
+    let missing = Need::EVERY.iter().find(|need| !system.needs.contains_key(need));
     match missing {
         Some(need) => Err(error(&format!("it has no package for {need}"))),
         None if system.versions.is_empty() => Err(error("it has no version")),

@@ -131,6 +131,8 @@ pub enum Need {
     UtilLinux,
     /// The programs for the file system XFS.
     Xfsprogs,
+    /// The program `mount.nfs`.
+    Nfs,
 }
 
 /// How a known edition fits the system of a host.
@@ -199,6 +201,10 @@ impl Manager {
 
 impl Need {
     /// All needs, sorted.
+    pub const EVERY: &[Self] = <Self as VariantArray>::VARIANTS;
+
+    /// The first of [`Self::EVERY`].
+    #[deprecated(note = "`Need::EVERY` has all needs")]
     pub const ALL: [Self; 19] = *<Self as VariantArray>::VARIANTS.first_chunk().expect("there are 19");
 
     /// The word for this need in files.

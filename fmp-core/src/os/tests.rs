@@ -22,7 +22,7 @@ fn every_edition_has_a_package_for_every_need() {
     assert_eq!(words, EDITIONS);
     for system in systems() {
         assert_eq!(named(&system.word), Some(system));
-        assert_eq!(system.needs.keys().copied().collect::<Vec<_>>(), Need::ALL, "{}", system.word);
+        assert_eq!(system.needs.keys().copied().collect::<Vec<_>>(), Need::EVERY, "{}", system.word);
         let empty = system.needs.iter().find(|(_, packaged)| packaged.programs.is_empty());
         assert_eq!(empty, None, "{}: nothing shows whether it is installed", system.word);
     }

@@ -14,6 +14,7 @@ use super::{
 use crate::{
     graph::{Added, Builder},
     resource::{Object, Resource, ResourceId},
+    spec::SharedVolumes,
 };
 
 /// The recipe of a role, with the positions of those resources that resources on other nodes need.
@@ -22,6 +23,7 @@ pub(super) struct CompiledRole<'a> {
     apiserver: Option<usize>,
     node_object: Option<usize>,
     flanneld: Option<usize>,
+    share: Option<usize>,
     /// The positions of the images that components need.
     images: Vec<usize>,
     /// The images that nodes pull from the image storage, by reference.
@@ -45,6 +47,7 @@ impl<'a> CompiledRole<'a> {
             apiserver: unit(unit::APISERVER),
             node_object: template.position(key::NODE_OBJECT),
             flanneld: unit(unit::FLANNELD),
+            share: unit(unit::SHARE),
             images: images.collect(),
             pulled: positions(key::image),
             stored: positions(key::stored_image),
@@ -66,6 +69,9 @@ pub(super) struct Cluster {
     apiservers: Vec<Added>,
     node_objects: Vec<Added>,
     flannelds: Vec<Added>,
+    /// The `StorageClass` of shared volumes, and the units that mount their file system.
+    shared_class: Option<Added>,
+    shares: Vec<Added>,
     pulled: Vec<(Arc<str>, Added)>,
     stored: BTreeMap<Arc<str>, Added>,
     registry: Option<Added>,
@@ -96,7 +102,10 @@ impl Cluster {
         let (objects, order) =
             components::ordered(common.spec, prerequisites.chain(&common.user_objects).cloned().collect());
         let needs_images: Vec<bool> = objects.iter().map(|object| common.images.are_needed_by(object)).collect();
+        let class = common.spec.components.shared_volumes.as_ref().map(SharedVolumes::key_of_class);
+        let class = class.and_then(|key| objects.iter().position(|object| object.key == key));
         let added: Vec<Added> = objects.into_iter().map(|object| self.add_object(builder, object)).collect();
+        self.shared_class = class.map(|at| added[at]);
         order.into_iter().for_each(|(later, earlier)| builder.needs(added[later], added[earlier]));
         let mut remaining = added.iter();
         for Component { prerequisites, workloads } in components {
@@ -123,6 +132,7 @@ impl Cluster {
         self.apiservers.extend(part(role.apiserver));
         self.node_objects.extend(part(role.node_object));
         self.flannelds.extend(part(role.flanneld));
+        self.shares.extend(part(role.share));
         self.images.extend(role.images.iter().map(|at| parts[*at]));
         let image = |(reference, at): &(Arc<str>, usize)| (reference.clone(), parts[*at]);
         self.pulled.extend(role.pulled.iter().map(image));
@@ -142,6 +152,9 @@ impl Cluster {
         for (reference, image) in &self.pulled {
             let stored = self.stored.get(reference).copied();
             stored.into_iter().chain(self.registry).for_each(|earlier| builder.needs(*image, earlier));
+        }
+        if let Some(class) = self.shared_class {
+            self.shares.iter().for_each(|share| builder.needs(class, *share));
         }
         for right in &self.rights_of_flanneld {
             self.flannelds.iter().for_each(|flanneld| builder.needs(*flanneld, *right));

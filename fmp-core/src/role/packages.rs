@@ -12,7 +12,7 @@ use super::{
     error::LowerError,
     paths::{
         key,
-        unit::{BALANCER, CONTAINERD, ENTRANCE as ENTRANCE_UNIT, FLANNELD, HOST, KUBELET, PROXY},
+        unit::{BALANCER, CONTAINERD, ENTRANCE as ENTRANCE_UNIT, FLANNELD, HOST, KUBELET, PROXY, SHARE},
     },
     recipe::Recipe,
 };
@@ -20,7 +20,7 @@ use crate::{
     bundle::{Entry, Kind, Lock},
     os::Need,
     resource::{Package, PackageFile, PackageSource, Resource, programs},
-    spec::{NetworkMode, Packages, Role, SettingsVersion, Spec},
+    spec::{NetworkMode, Packages, Role, SettingsVersion, SharedVolumes, Spec},
 };
 
 /// The needs of every Kubernetes node. Every host with an SSH server and systemd already has all other programs.
@@ -46,6 +46,7 @@ pub(crate) fn needs(spec: &Spec, role: Role, has_volume: bool) -> BTreeSet<Need>
         .into_iter()
         .chain(uses_ethtool.then_some(Need::Ethtool))
         .chain(entrance)
+        .chain(spec.share_of(role).is_some_and(SharedVolumes::is_nfs).then_some(Need::Nfs))
         .chain(volume.map(|(_, need)| need))
         .collect()
 }
@@ -126,6 +127,7 @@ fn package_users(need: Need) -> Vec<String> {
         Need::Iproute => units(&[HOST, FLANNELD, ENTRANCE_UNIT]),
         Need::Conntrack | Need::Ipset => units(&[PROXY]),
         Need::Iptables => units(&[FLANNELD, KUBELET, PROXY]),
+        Need::Nfs => units(&[SHARE]),
         Need::Ethtool => units(&[FLANNELD]),
         Need::Mount | Need::UtilLinux | Need::Ebtables | Need::Socat => units(&[KUBELET]),
         Need::E2fsprogs | Need::Lvm2 | Need::Xfsprogs => vec![key::VOLUME.to_owned()],

@@ -2,11 +2,14 @@
 //!
 //! The module `role/components` defines the objects and images of each component.
 
+mod shared;
+
 use std::{collections::BTreeMap, fmt::Write as _, net::Ipv4Addr};
 
 use strum::{VariantArray, VariantNames};
 use toml::Spanned;
 
+pub use self::shared::SharedVolumes;
 use super::{
     decode::Section,
     forms::{DIRECTORY, addresses},
@@ -24,6 +27,8 @@ pub struct Components {
     pub metrics: Metrics,
     /// The program that creates volumes when a pod claims one (`PersistentVolumeClaim`).
     pub volumes: Volumes,
+    /// The file system for volumes that all nodes can use. It is set only with [`Volumes::LocalPath`].
+    pub shared_volumes: Option<SharedVolumes>,
     /// The ingress controller, which passes HTTP requests from outside on to Services.
     pub ingress: Ingress,
     /// Folders with Kubernetes objects of the user, by the names that `cluster.toml` gives them.
@@ -94,7 +99,7 @@ impl Components {
     /// Appends the text from which the digest of `cluster.toml` is computed. A component that was added after the first
     /// release of FMP gets a line only if the file asks for the component. So the digests of older files stay the same.
     pub(super) fn write_for_digest(&self, text: &mut String) {
-        let Self { dns, metrics, volumes, ingress, manifests } = self;
+        let Self { dns, metrics, volumes, shared_volumes, ingress, manifests } = self;
         let mut line = |component: &str, value: &str| _ = writeln!(text, "components.{component} {value}");
         match dns {
             Dns::None => line("dns", "none"),
@@ -109,6 +114,9 @@ impl Components {
             Volumes::None => {}
             Volumes::LocalPath { directory } => line("volumes", &format!("local-path {directory}")),
         }
+        if let Some(SharedVolumes { source, filesystem, options, class }) = shared_volumes {
+            line("volumes.shared", &format!("{source} {filesystem} {options} {class}"));
+        }
         match ingress {
             Ingress::None => {}
             Ingress::Traefik => line("ingress", "traefik"),
@@ -117,7 +125,7 @@ impl Components {
     }
 }
 
-pub(super) const TABLES: &[Table] = &[DNS, METRICS, VOLUMES, INGRESS, manifests::MANIFESTS];
+pub(super) const TABLES: &[Table] = &[DNS, METRICS, VOLUMES, shared::TABLE, INGRESS, manifests::MANIFESTS];
 
 const DNS: Table = Table {
     path: "components.dns",
@@ -274,7 +282,7 @@ pub(super) struct RawComponents {
 
 enum RawVolumes {
     /// The directory for volumes. It keeps its place in the file, because it is still compared with other directories.
-    LocalPath(Spanned<String>),
+    LocalPath(Spanned<String>, Option<SharedVolumes>),
     None,
 }
 
@@ -297,17 +305,26 @@ enum VolumesKind {
 impl RawComponents {
     /// The components with `manifests` added. Returns `None` if a value of the section could not be read.
     pub(super) fn resolved(self, manifests: BTreeMap<String, Bundled>) -> Option<Components> {
-        let volumes = match self.volumes? {
-            RawVolumes::LocalPath(directory) => Volumes::LocalPath { directory: directory.into_inner() },
-            RawVolumes::None => Volumes::None,
+        let (volumes, shared_volumes) = match self.volumes? {
+            RawVolumes::LocalPath(directory, shared) => {
+                (Volumes::LocalPath { directory: directory.into_inner() }, shared)
+            }
+            RawVolumes::None => (Volumes::None, None),
         };
-        Some(Components { dns: self.dns?, metrics: self.metrics?, volumes, ingress: self.ingress?, manifests })
+        Some(Components {
+            dns: self.dns?,
+            metrics: self.metrics?,
+            volumes,
+            shared_volumes,
+            ingress: self.ingress?,
+            manifests,
+        })
     }
 
     /// The directory for volumes of pods. `None` if FMP installs no program that creates volumes.
     pub(super) const fn volumes(&self) -> Option<&Spanned<String>> {
         match &self.volumes {
-            Some(RawVolumes::LocalPath(directory)) => Some(directory),
+            Some(RawVolumes::LocalPath(directory, _)) => Some(directory),
             Some(RawVolumes::None) | None => None,
         }
     }
@@ -334,7 +351,15 @@ fn dns(section: &Section<'_>) -> Option<Dns> {
 
 fn volumes(section: &Section<'_>) -> Option<RawVolumes> {
     match section.choice("kind")?.into_inner() {
-        VolumesKind::LocalPath => section.value("directory", values::directory).map(RawVolumes::LocalPath),
-        VolumesKind::None => Some(RawVolumes::None),
+        VolumesKind::LocalPath => {
+            let directory = section.value("directory", values::directory)?;
+            let shared = shared::decode(&section.section("shared"), &directory);
+            Some(RawVolumes::LocalPath(directory, shared))
+        }
+        VolumesKind::None => {
+            let help = "write `kind = \"local-path\"` under [components.volumes], or remove the table";
+            section.note_unused("shared", "FMP installs no provisioner", help);
+            Some(RawVolumes::None)
+        }
     }
 }

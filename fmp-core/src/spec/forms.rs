@@ -40,6 +40,7 @@ const PROXY_EXCEPTION: Type = text("host, domain or IPv4 range", r"^[a-z0-9.-]+(
 const RECIPIENT: Type = text("public key of age or SSH", "^(age1[a-z0-9]+|ssh-(ed25519|rsa) .+)$");
 pub(super) const VOLUME_NAME: Type = text("LVM name", "^[a-z][a-z0-9-]{0,31}$");
 pub(super) const DIRECTORY: Type = text("absolute path", "^/[A-Za-z0-9._/-]+$");
+pub(super) const MOUNT_WORD: Type = text("argument for `mount`", r"^[A-Za-z0-9_.,:/=@\[\]-]+$");
 pub(super) const DISK: Type = text("path under `/dev/disk/by-id`", "^/dev/disk/by-id/[^/]+$");
 pub(super) const LABEL: Type = text("label value", "^([A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?)?$");
 

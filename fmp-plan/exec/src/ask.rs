@@ -8,7 +8,7 @@ use fmp_core::{
     resource::{KeyKind, PackageSource, Resource, Scope, Way, programs},
     role::{
         self, LowerError,
-        paths::{ALL_OPTIONAL_UNITS, ENCRYPTION_KEYS, UPDATES, start_record, unit::APISERVER},
+        paths::{ALL_OPTIONAL_UNITS, ENCRYPTION_KEYS, SHARE_NOTE, UPDATES, start_record, unit::APISERVER},
     },
     spec::{Role, Spec},
     upgrade::Route,
@@ -43,6 +43,9 @@ pub fn questions(spec: &Spec, desired: &Desired) -> Questions {
         let units = optional_units().collect();
         let mut host = HostQuestions { main: node.role == Role::Main, units, ..HostQuestions::default() };
         host.ask_for_text(UPDATES);
+        if spec.share_of(node.role).is_some() {
+            host.ask_for_text(SHARE_NOTE);
+        }
         if host.main {
             files_about_keys(spec).for_each(|path| host.ask_for_text(path));
         }

@@ -15,6 +15,7 @@ mod machine;
 mod node_object;
 mod objects;
 mod package;
+mod share;
 mod system;
 mod trust;
 mod trusted;
@@ -281,6 +282,7 @@ pub(crate) fn extras(
     extras.extend(unwanted::dropped_keys(sides, changing));
     extras.extend(encryption::secrets_of_other_keys(sides, deltas, changing));
     extras.extend(extensions::replaced_authorities(sides, deltas, changing));
+    extras.extend(share::different_shares(sides));
     let until = safety::mains_to_bring_back(sides.spec, sides.observed);
     extras.extend(until.map(|until| Extra::new(None, "etcd", Delta::Blocked { until })));
     (extras, notes)
@@ -297,7 +299,9 @@ fn waiting_flanneld(desired: &Desired, deltas: &[Delta], changing: &[Handle]) ->
 
 fn cluster_resource_delta(sides: Sides<'_>, resource: &Resource) -> Delta {
     match resource {
-        Resource::Object(object) => objects::object_delta(sides, object),
+        Resource::Object(object) => {
+            share::held_back_class(sides, object).unwrap_or_else(|| objects::object_delta(sides, object))
+        }
         Resource::Machine
         | Resource::Artifact(_)
         | Resource::File(_)

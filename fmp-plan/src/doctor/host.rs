@@ -4,7 +4,7 @@ use fmp_core::{
     Finding, NodeName, Severity,
     check::CLUSTER,
     observed::{Fact, Host},
-    role::paths::unit::{ENTRANCE, REGISTRY, ROOT},
+    role::paths::unit::{ENTRANCE, REGISTRY, ROOT, SHARE},
     spec::{Role, Spec},
 };
 
@@ -72,7 +72,9 @@ fn silent_host_problem(cluster: &Cluster<'_>, name: &NodeName, why: &str) -> Pro
 fn stopped_unit_problems(cluster: &Cluster<'_>, name: &NodeName, host: &Host) -> Vec<Problem> {
     let wanted = host.units.iter().filter(|(unit, _)| is_wanted(cluster.spec, name, unit));
     let down = wanted.filter_map(|(unit, seen)| Some((unit, seen.known()?)));
-    let down = down.filter(|(_, seen)| seen.is_down() || !seen.condition);
+    // The unit of the share stays in this state for as long as it can't mount it.
+    let is_mounting = |unit: &str, active: &str| unit == SHARE && active == "activating";
+    let down = down.filter(|(unit, seen)| seen.is_down() || !seen.condition || is_mounting(unit, &seen.active));
     let problem = |(unit, seen): (&String, &fmp_core::observed::UnitSeen)| Problem {
         subject: name.to_string(),
         kind: Kind::UnitDown,
@@ -81,6 +83,7 @@ fn stopped_unit_problems(cluster: &Cluster<'_>, name: &NodeName, host: &Host) ->
         evidence: vec![unit_state(seen)],
         cause: match (seen.condition, seen.enabled.as_str(), seen.active.as_str()) {
             (false, ..) => "a condition in its unit file was not met, so systemd did not start it".to_owned(),
+            (true, _, "activating") => format!("it can't mount the share; `journalctl -u {unit}` on the host says why"),
             (true, "enabled", "failed") => format!("its process failed; `journalctl -u {unit}` on the host says why"),
             (true, "enabled", _) => "it was stopped by hand".to_owned(),
             (true, ..) => "it was stopped by hand, and will not start at the next boot".to_owned(),
@@ -99,6 +102,7 @@ fn is_wanted(spec: &Spec, name: &NodeName, unit: &str) -> bool {
         (ENTRANCE, _) => false,
         (REGISTRY, role) => role == Some(Role::Images),
         (ROOT, _) => spec.nodes.get(name).is_some_and(|node| node.grows_root),
+        (SHARE, _) => spec.components.shared_volumes.is_some(),
         _ => true,
     }
 }

@@ -134,6 +134,9 @@ if [ -n "$volume" ]; then
     rmdir ./srv/fmp 2>/dev/null
 fi
 
+# A shared file system is only unmounted, too.
+[ ! -f ./opt/fmp/libexec/share.sh ] || sh ./opt/fmp/libexec/share.sh remove || exit 1
+
 # On a work node it may wait for its certificates for hours, and would write them after the host has left the cluster.
 [ ! -e ./etc/systemd/system/fmp-renew.service ] || systemctl stop fmp-renew.service || exit 1
 # Both services count as failed if they were stopped while they worked, or if the API did not answer the last time.

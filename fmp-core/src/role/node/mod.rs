@@ -7,6 +7,7 @@ mod flannel;
 mod host;
 mod kubelet;
 mod proxy;
+mod share;
 pub(super) mod volume;
 
 use super::{
@@ -38,6 +39,7 @@ pub(super) fn add<'a>(recipe: &mut Recipe<'a>, common: &'a Common<'_>, role: Rol
     kubelet::add(recipe, common, role);
     // The images are on the node before the kubelet starts the first pod.
     images.iter().for_each(|image| recipe.needs(&key::unit(KUBELET), image));
+    share::add(recipe, common, role);
     proxy::add(recipe, common);
     match common.spec.network.mode {
         NetworkMode::External => {}

@@ -8,7 +8,10 @@ use fmp_core::{
     observed::{Fact, Host, Observed, UnitSeen},
     profile::CgroupDriver,
     resource::{Resource, ResourceId},
-    role::paths::{BALANCER_CONFIG, CONTAINERD_CONFIG, FLANNEL_CONFIG, KEEPALIVED, key, unit::ENTRANCE},
+    role::paths::{
+        BALANCER_CONFIG, CONTAINERD_CONFIG, FLANNEL_CONFIG, KEEPALIVED, key,
+        unit::{ENTRANCE, SHARE},
+    },
     spec::{ApiEntrance, AppsEntrance, Dns, Ingress, Metrics, NetworkMode, Node, Role, Spec, Volumes},
     tree::Tree,
 };
@@ -29,8 +32,16 @@ pub(super) fn changed(spec: &Spec, desired: &Desired, observed: &Observed) -> Ve
         changed_cgroup_driver(spec, observed),
         changed_snapshotter(spec, observed),
         new_evicting_taint(spec, observed),
+        removed_share(spec, observed),
     ];
     removed_components(spec, desired, observed).into_iter().chain(changed_values.into_iter().flatten()).collect()
+}
+
+/// Finds a shared file system that nodes mount and that `cluster.toml` no longer has.
+fn removed_share(spec: &Spec, observed: &Observed) -> Option<Changed> {
+    let mut hosts = spec.nodes.keys().filter_map(|name| observed.host(name));
+    let is_removed = spec.components.shared_volumes.is_none() && hosts.any(|host| has_unit(host, SHARE));
+    is_removed.then(|| Changed::new("components.volumes.shared.source", "", "the share"))
 }
 
 /// Finds a taint that ends running pods as soon as their Node gets it.
@@ -130,9 +141,14 @@ fn changed_apps_entrance(spec: &Spec, observed: &Observed) -> Option<Changed> {
 
 /// Whether `host` may hold a shared address, now or after its next boot.
 fn has_entrance(host: &Host) -> bool {
+    has_unit(host, ENTRANCE)
+}
+
+/// Whether FMP's unit `name` runs on `host`, now or after its next boot.
+fn has_unit(host: &Host, name: &str) -> bool {
     let runs =
         |seen: &Fact<_>| seen.known().is_some_and(|seen: &UnitSeen| seen.enabled == "enabled" || !seen.is_down());
-    host.own_units().any(|(unit, seen)| *unit == ENTRANCE && runs(seen))
+    host.own_units().any(|(unit, seen)| unit == name && runs(seen))
 }
 
 /// Finds an address of a Service that work nodes hold now and will no longer hold.
