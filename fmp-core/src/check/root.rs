@@ -28,10 +28,10 @@ pub(super) fn growth(host: &CheckedHost<'_>, wanted_gb: u32) -> Growth {
     let wanted = u64::from(wanted_gb) * DISK_GB;
     let least = reduced_by_percent(wanted, host.profile.host.disk_overhead_percent);
     let is_enough = |bytes: u64| reduced_by_percent(bytes, OVERHEAD_PERCENT) >= least;
-    let room = root.volume.as_ref().map_or(host.facts.root_bytes, |volume| volume.bytes + volume.free_bytes);
+    let reachable = root.volume.as_ref().map_or(host.facts.root_bytes, |volume| volume.bytes + volume.free_bytes);
     match (&root.volume, &root.partition) {
-        (Some(volume), _) if is_enough(room) => {
-            let command = extension(root, volume, wanted, room);
+        (Some(volume), _) if is_enough(reachable) => {
+            let command = extension(root, volume, wanted, reachable);
             if !host.node.grows_root {
                 Growth::Possible(format!("write `grow-root = true` under [nodes.{}.storage]; or {command}", host.name))
             } else if seen.ledger.contains_key(&key::unit(unit::ROOT)) {
@@ -40,9 +40,11 @@ pub(super) fn growth(host: &CheckedHost<'_>, wanted_gb: u32) -> Growth {
                 Growth::Planned
             }
         }
-        (volume, Some(LastPartition { device, disk, number, free_bytes })) if is_enough(room + free_bytes) => {
+        (volume, Some(LastPartition { device, disk, number, free_bytes })) if is_enough(reachable + free_bytes) => {
             let rest = match volume {
-                Some(volume) => format!("`pvresize {device}`, {}", extension(root, volume, wanted, room + free_bytes)),
+                Some(volume) => {
+                    format!("`pvresize {device}`, {}", extension(root, volume, wanted, reachable + free_bytes))
+                }
                 None => resize(root),
             };
             Growth::Possible(format!("{disk} has free space: `growpart {disk} {number}`, {rest}"))
@@ -51,12 +53,12 @@ pub(super) fn growth(host: &CheckedHost<'_>, wanted_gb: u32) -> Growth {
     }
 }
 
-/// The command that extends a logical volume and its file system to `wanted` bytes, or to `room` if that is less.
-fn extension(root: &RootSeen, volume: &RootVolume, wanted: u64, room: u64) -> String {
+/// The command that extends a logical volume and its file system to `wanted` bytes, or to `reachable` if that is less.
+fn extension(root: &RootSeen, volume: &RootVolume, wanted: u64, reachable: u64) -> String {
     let (name, gib) = (&volume.name, wanted.div_ceil(1 << 30));
-    if volume.bytes >= wanted.min(room) {
+    if volume.bytes >= wanted.min(reachable) {
         resize(root)
-    } else if room > (gib + 1) << 30 {
+    } else if reachable > (gib + 1) << 30 {
         format!("`lvextend --resizefs --size {gib}g {name}`")
     } else {
         format!("`lvextend --resizefs --extents +100%FREE {name}`")
