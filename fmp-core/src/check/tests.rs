@@ -193,11 +193,11 @@ fn every_problem_is_found_with_figures_and_a_solution() {
 
 #[test]
 fn every_check_has_a_test_case() {
-    // The fixtures have Kubernetes 1.29 and allow both versions of cgroups. Their nodes share no address, and none has large
-    // reserves. Other tests cover these four checks.
+    // The fixtures have Kubernetes 1.29 and allow both versions of cgroups. Their nodes share no address and no file system,
+    // and none has large reserves. Other tests cover these five checks.
     let tested: BTreeSet<&str> = CASES.iter().filter_map(|(_, _, wanted)| wanted.split(':').next()).collect();
     let untested: Vec<&str> = CHECKS.iter().map(|(word, _)| *word).filter(|word| !tested.contains(word)).collect();
-    assert_eq!(untested, ["cgroup", "entrance", "kubernetes", "reserved"]);
+    assert_eq!(untested, ["cgroup", "entrance", "kubernetes", "reserved", "share"]);
 }
 
 #[test]

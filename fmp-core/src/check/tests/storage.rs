@@ -46,3 +46,16 @@ fn a_node_with_a_disk_needs_the_programs_for_it_and_no_large_root() {
     });
     assert!(findings.iter().all(|finding| !finding.starts_with("storage: ")), "{findings:?}");
 }
+
+#[test]
+fn work_nodes_need_the_program_that_mounts_nfs() {
+    let text = include_str!("../../../../fixtures/ssh-7/cluster.toml");
+    let text = format!("{text}\n[components.volumes]\nkind = \"local-path\"\nshared.source = \"a:/b\"\n");
+    let spec = spec::parse("cluster.toml", &text, &Profiles::shipped()).unwrap();
+    let without: Change = |facts| _ = facts.programs.remove("mount.nfs");
+    let expected = "share: `mount.nfs` is not installed, but the share under [components.volumes.shared] requires it; \
+                    `apt-get install nfs-common`";
+    assert_eq!(host_findings(&spec, "work-1", without), [expected]);
+    assert_eq!(host_findings(&spec, "work-1", |_| {}), [""; 0]);
+    assert_eq!(host_findings(&spec, "main-1", without), [""; 0]);
+}
