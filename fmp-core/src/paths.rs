@@ -367,14 +367,14 @@ pub fn unit_file(name: &str) -> String {
 }
 
 /// Units that a node may no longer need after a change of `cluster.toml`. FMP then stops them.
-pub const ALL_OPTIONAL_UNITS: &[&str] = &[unit::BACKUP_TIMER, unit::ENTRANCE, unit::REGISTRY, unit::ROOT, unit::SHARE];
+pub const REMOVABLE_UNITS: &[&str] = &[unit::BACKUP_TIMER, unit::ENTRANCE, unit::REGISTRY, unit::ROOT, unit::SHARE];
 
-/// Some of [`ALL_OPTIONAL_UNITS`].
-#[deprecated(note = "`ALL_OPTIONAL_UNITS` has all such units")]
+/// Some of [`REMOVABLE_UNITS`].
+#[deprecated(note = "`REMOVABLE_UNITS` has all such units")]
 pub const UNITS_OF_OPTIONAL_SECTIONS: [&str; 3] = [unit::BACKUP_TIMER, unit::ENTRANCE, unit::REGISTRY];
 
-/// Some of [`ALL_OPTIONAL_UNITS`].
-#[deprecated(note = "`ALL_OPTIONAL_UNITS` has all such units")]
+/// Some of [`REMOVABLE_UNITS`].
+#[deprecated(note = "`REMOVABLE_UNITS` has all such units")]
 pub const OPTIONAL_UNITS: [&str; 2] = [unit::ENTRANCE, unit::REGISTRY];
 
 /// Keys of resources. The id of a resource consists of a node's name and such a key.

@@ -8,7 +8,7 @@ use fmp_core::{
     resource::{KeyKind, PackageSource, Resource, Scope, Way, programs},
     role::{
         self, LowerError,
-        paths::{ALL_OPTIONAL_UNITS, ENCRYPTION_KEYS, SHARE_NOTE, UPDATES, start_record, unit::APISERVER},
+        paths::{ENCRYPTION_KEYS, REMOVABLE_UNITS, SHARE_NOTE, UPDATES, start_record, unit::APISERVER},
     },
     spec::{Role, Spec},
     upgrade::Route,
@@ -38,9 +38,10 @@ pub fn questions(spec: &Spec, desired: &Desired) -> Questions {
     });
     let kinds = wanted.chain(role::kinds().map(str::to_owned)).collect();
     let mut questions = Questions { kinds, ..Questions::default() };
+    let removable_units = || REMOVABLE_UNITS.iter().copied().map(Arc::from);
     for (name, node) in &spec.nodes {
         // Units that an earlier cluster.toml wanted are asked for too, since they have to be stopped.
-        let units = optional_units().collect();
+        let units = removable_units().collect();
         let mut host = HostQuestions { main: node.role == Role::Main, units, ..HostQuestions::default() };
         host.ask_for_text(UPDATES);
         if spec.share_of(node.role).is_some() {
@@ -53,7 +54,7 @@ pub fn questions(spec: &Spec, desired: &Desired) -> Questions {
     }
     // A node that leaves the cluster is asked for all units of FMP, since it may have had any role.
     let wanted = desired.iter().filter_map(|(_, _, resource)| resource.unit().map(|unit| unit.name.clone()));
-    let units: BTreeSet<Arc<str>> = wanted.chain(optional_units()).collect();
+    let units: BTreeSet<Arc<str>> = wanted.chain(removable_units()).collect();
     for name in spec.retired.keys() {
         // This machine may have the last copy of a key that has encrypted a Secret.
         let named = spec.keys.named(KeyKind::Encryption).is_some();
@@ -69,10 +70,6 @@ pub fn questions(spec: &Spec, desired: &Desired) -> Questions {
         }
     }
     questions
-}
-
-fn optional_units() -> impl Iterator<Item = Arc<str>> {
-    ALL_OPTIONAL_UNITS.iter().copied().map(Arc::from)
 }
 
 /// Returns the questions for all hops of a route, since only their answers show which hop comes next.

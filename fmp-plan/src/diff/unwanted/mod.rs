@@ -16,7 +16,7 @@ use fmp_core::{
     manifest::Unread,
     observed::{EtcdMember, Fact, FileSeen, Host, NodeSeen, Observed, UnitSeen},
     resource::{Holding, ResourceId},
-    role::paths::{ALL_OPTIONAL_UNITS, REGISTRY_AUTHORITIES, REGISTRY_HOSTS, is_below, key},
+    role::paths::{REGISTRY_AUTHORITIES, REGISTRY_HOSTS, REMOVABLE_UNITS, is_below, key},
     spec::Spec,
 };
 
@@ -66,7 +66,7 @@ fn unwanted_on_node(sides: Sides<'_>, name: &NodeName) -> Vec<Extra> {
     if !is_wanted(&key::trust(Holding::ClusterId)) {
         return Vec::new();
     }
-    let brought = ALL_OPTIONAL_UNITS.iter().copied().filter(|unit| seen.ledger.contains_key(&key::unit(unit)));
+    let brought = REMOVABLE_UNITS.iter().filter(|unit| seen.ledger.contains_key(&key::unit(unit)));
     let unwanted = brought.filter(|unit| !is_wanted(&key::unit(unit)));
     let mut extras: Vec<Extra> =
         unwanted.map(|unit| Extra::new(Some(name), &key::unit(unit), stop_unit_work(&host, unit))).collect();
