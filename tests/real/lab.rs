@@ -52,8 +52,9 @@ pub(crate) const IMAGES: &str = "images-1";
 /// The names of work nodes that only some checks add.
 pub(crate) const MORE_WORKS: [&str; 2] = ["work-5", "work-6"];
 
-/// The name of the virtual machine. Only some checks create this machine.
-pub(crate) const VM: &str = "vm-1";
+/// The names of virtual machines. Only some checks create these machines.
+pub(crate) const VM: &str = VMS[0];
+pub(crate) const VMS: [&str; 2] = ["vm-1", "vm-2"];
 
 /// The time limit for one run of `fmp`. Creating the cluster takes two minutes on two processors that also compile.
 pub(crate) const RUN: Duration = Duration::from_mins(10);
@@ -473,7 +474,8 @@ fn links() -> BTreeMap<&'static str, Arc<LocalLink>> {
     let local = Arc::new(Local::new(cluster()));
     all_nodes()
         .chain(MORE_WORKS)
-        .chain([IMAGES, VM])
+        .chain([IMAGES])
+        .chain(VMS)
         .map(|name| (name, Arc::new(LocalLink::new(local.clone(), node(name)))))
         .collect()
 }

@@ -23,3 +23,48 @@ pub(super) fn different_shares(sides: Sides<'_>) -> Option<Extra> {
     let until = format!("all nodes see the same share: {}; {}", found.message, found.fix);
     Some(Extra::new(None, "share", Delta::Blocked { until }))
 }
+
+#[cfg(test)]
+mod tests {
+    use fmp_core::{observed::FileSeen, paths::SHARE_NOTE, profile::Profiles, spec};
+
+    use super::*;
+    use crate::testing::{Lab, ids, waits};
+
+    const CLASS: &str = "StorageClass//shared";
+
+    fn add_share(wanted: &mut spec::Spec) {
+        let text = include_str!("../../../fixtures/scenarios/shared-volumes/shared.toml");
+        wanted.components = spec::parse_machines("cluster.toml", text, &Profiles::shipped()).unwrap().components;
+    }
+
+    fn note(lab: &mut Lab, name: &str, id: &str) {
+        let (owner, stat, text) = ("0:0".to_owned(), String::new(), Some(id.to_owned()));
+        let seen = FileSeen { digest: None, mode: 0o644, owner, bytes: 1, stat, text };
+        lab.host(name).files.insert(SHARE_NOTE.to_owned(), Fact::Known(seen));
+    }
+
+    #[test]
+    fn a_cluster_whose_nodes_see_different_shares_is_not_in_sync() {
+        let mut lab = Lab::settled_as(1, 3, add_share);
+        (1..=3).for_each(|work| note(&mut lab, &format!("work-{work}"), "a"));
+        assert_eq!(lab.plan().waiting, []);
+        note(&mut lab, "work-2", "b");
+        let plan = lab.plan();
+        let until = waits(&plan, "cluster/share").unwrap();
+        assert!(until.contains("a different file system on [work-1, work-3] and on [work-2]"), "{until}");
+    }
+
+    #[test]
+    fn the_class_is_created_only_while_all_nodes_answer() {
+        let mut lab = Lab::settled_as(1, 3, add_share);
+        let id = format!("cluster/object/{CLASS}");
+        let mut with_class = Lab::settled_as(1, 3, add_share);
+        with_class.silence("work-2");
+        assert_eq!(waits(&with_class.plan(), &id), None);
+        lab.api().objects.insert(CLASS.to_owned(), Fact::Absent);
+        assert!(ids(&lab.plan()).iter().any(|step| step.contains("object")));
+        lab.silence("work-2");
+        assert!(waits(&lab.plan(), &id).unwrap().starts_with("work-2 answers"));
+    }
+}

@@ -4,7 +4,7 @@ use super::super::unmet;
 use crate::{
     manifest::{self, ManifestFile},
     platform::testing::{DATABASE_MANIFEST, archive, spec_with},
-    spec::{Bundled, Ingress, Spec, Volumes},
+    spec::{Bundled, Ingress, SharedVolumes, Spec, Volumes},
 };
 
 /// A database that claims a volume for each of its pods.
@@ -52,4 +52,26 @@ fn manifests_of_the_user_count() {
     };
     assert_eq!(found(claim), ["volumes"]);
     assert_eq!(found(&format!("{claim}---\n{class}")), [""; 0]);
+}
+
+#[test]
+fn claims_for_several_nodes_need_the_shared_class() {
+    let is_reported = |has_share: bool, fields: &str| {
+        let change = |spec: &mut Spec| {
+            spec.components.volumes = Volumes::LocalPath { directory: "/data".to_owned() };
+            let [source, filesystem, options, class] = ["a:/b", "nfs", "defaults", "shared"].map(str::to_owned);
+            spec.components.shared_volumes = has_share.then_some(SharedVolumes { source, filesystem, options, class });
+        };
+        let claim = "apiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: {name: a, namespace: b}\n";
+        found(change, &format!("{claim}spec: {{{fields}}}\n")).contains(&"volumes".to_owned())
+    };
+    for (fields, without, with) in [
+        ("accessModes: [ReadWriteOnce]", false, false),
+        ("accessModes: [ReadWriteMany]", true, true),
+        ("accessModes: [ReadOnlyMany], storageClassName: local-path", true, true),
+        ("accessModes: [ReadWriteMany], storageClassName: shared", true, false),
+        ("accessModes: [ReadWriteMany], volumeName: own", false, false),
+    ] {
+        assert_eq!((is_reported(false, fields), is_reported(true, fields)), (without, with), "{fields}");
+    }
 }

@@ -8,7 +8,7 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr, sync::LazyLock};
 
-use super::{Component, ImagePlace, objects};
+use super::{Component, ImagePlace, objects, shared};
 use crate::{
     manifest::{
         is_workload,
@@ -200,6 +200,11 @@ fn local_path(spec: &Spec, manifests: &mut Manifests) {
     if let Volumes::LocalPath { directory } = &spec.components.volumes {
         let paths = data.text_at("/config.json");
         *paths = paths.replace(POD_VOLUMES, &directory_of_volumes(spec.settings, directory));
+    }
+    if let Some(volumes) = &spec.components.shared_volumes {
+        let configuration = data.text_at("/config.json");
+        *configuration = shared::configuration(spec, volumes, configuration);
+        manifests.extend(shared::class(spec, volumes));
     }
 }
 

@@ -6,6 +6,7 @@
 mod catalog;
 mod hooks;
 mod objects;
+mod shared;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -16,6 +16,7 @@ mod recorded;
 mod renewal;
 mod reserved;
 mod settings;
+mod share;
 mod units;
 mod volumes;
 

@@ -3,6 +3,7 @@
 mod mounts;
 mod network;
 mod others;
+mod share;
 
 use super::*;
 use crate::hosts::testing::Lab;
