@@ -55,6 +55,7 @@ mod secrets;
 mod security;
 mod services;
 mod settings;
+mod share;
 mod ssh;
 mod stale;
 mod standin;
@@ -145,6 +146,7 @@ const CHECKS: &[Check] = &[
     Check { name: "real_full_vm", begin: Begin::Nothing, minutes: 60, run: vm::run },
     Check { name: "real_full_disk", begin: Begin::Nothing, minutes: 60, run: vm::run_with_one_disk },
     Check { name: "real_full_root", begin: Begin::Nothing, minutes: 60, run: root::run },
+    Check { name: "real_full_share", begin: Begin::Nothing, minutes: 60, run: share::run },
     Check { name: "real_full_platform", begin: Begin::Nothing, minutes: 60, run: standin::run },
     // This check must be the last one, because it leaves no cluster behind.
     Check { name: "real_destroy", begin: Begin::InSync, minutes: 20, run: destroy::run },
