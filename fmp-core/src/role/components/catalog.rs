@@ -176,7 +176,17 @@ fn edit<'m>(manifests: &'m mut Manifests, key: &str) -> &'m mut Layout {
 /// The configuration of `CoreDNS` for a cluster that does not resolve names outside the cluster.
 const ISOLATED: &str = include_str!("../../../components/coredns/Corefile.isolated");
 
+/// The number of nodes for each pod of `CoreDNS`, as in Kubernetes' own
+/// [autoscaler for DNS](https://kubernetes.io/docs/tasks/administer-cluster/dns-horizontal-autoscaling/).
+const NODES_PER_DNS_POD: usize = 16;
+
 fn coredns(spec: &Spec, manifests: &mut Manifests) {
+    // The manifest has two pods. Clusters with earlier settings keep them, so that they stay in sync.
+    let pods = spec.of_role(spec.component_role()).count().div_ceil(NODES_PER_DNS_POD);
+    if pods > 2 && spec.settings >= SettingsVersion::V3 {
+        *edit(manifests, "Deployment/kube-system/coredns").at("/spec/replicas") =
+            Layout::Scalar(Tree::Whole(i64::try_from(pods).unwrap_or(i64::MAX)));
+    }
     *edit(manifests, "Service/kube-system/kube-dns").text_at("/spec/clusterIP") =
         spec.network.cluster_dns().to_string();
     let text = edit(manifests, "ConfigMap/kube-system/coredns").text_at("/data/Corefile");

@@ -132,6 +132,16 @@ fn a_single_pod_stays_until_its_successor_is_ready() {
 }
 
 #[test]
+fn coredns_grows_with_the_cluster() {
+    let replicas = |settings, works| {
+        let spec = Spec { settings, ..cluster_of_size(3, works) };
+        manifest(&lowered(&spec), COREDNS)["spec"]["replicas"].as_u64().unwrap()
+    };
+    assert_eq!([1, 4, 32, 33, 60].map(|works| replicas(SettingsVersion::V3, works)), [1, 2, 2, 3, 4]);
+    assert_eq!(replicas(SettingsVersion::V2, 60), 2);
+}
+
+#[test]
 fn coredns_forwards_to_the_servers_in_the_file() {
     let corefile = |forward: Option<&[[u8; 4]]>| {
         let mut spec = cluster_of_size(3, 4);
