@@ -55,6 +55,9 @@ fn file_with_key(table: &Table, key: &Key, written: Option<&str>) -> String {
     for outer in tables().filter(|outer| format!("{}.", table.path).starts_with(&format!("{}.", outer.path))) {
         add_required(table_at(&mut file, outer.path), outer, |key| key.only_for.is_empty());
     }
+    if table.path == "components.volumes.shared" {
+        table_at(&mut file, "components.volumes").insert("kind".to_owned(), "local-path".into());
+    }
     let place = table_at(&mut file, table.path);
     let first = table.keys[0].name;
     place.extend(key.only_for.first().map(|word| (first.to_owned(), Value::from(*word))));
