@@ -10,8 +10,10 @@ mod platform;
 mod ports;
 mod programs;
 mod questions;
+mod root;
 mod settings;
 mod setup;
+mod share;
 mod size;
 mod storage;
 mod system;
@@ -30,12 +32,13 @@ use std::{
 
 pub use network::OF_POLICIES;
 pub use questions::{Questions, questions};
+pub use share::different_shares;
 pub use trials::{Connection, Port, ProgramRefusal, TrialResults, Trials, trials};
 pub use version::{OF_VERSION, unmaintained_version};
 
 use crate::{
     Finding, KubeVersion, NodeName, Severity,
-    observed::{Fact, HostFacts, Observed},
+    observed::{Fact, Host, HostFacts, Observed},
     os::{self, Need},
     profile::{Profile, Size},
     role::packages,
@@ -63,9 +66,13 @@ struct CheckedHost<'a> {
     ingress: &'static [u16],
     /// How FMP uses the disks of work nodes. `None` if it uses no disks.
     storage: Option<&'a Storage>,
+    /// The program that the host needs to mount the shared file system.
+    mount_program: Option<&'static str>,
     /// The kinds of packages (needs) that FMP installs on this host.
     installed: &'a BTreeSet<Need>,
     facts: &'a HostFacts,
+    /// Everything else that was observed on the host, if the caller has it.
+    seen: Option<&'a Host>,
 }
 
 /// A check of one host. It returns its findings.
@@ -91,6 +98,7 @@ const CHECKS: &[(&str, Check)] = &[
     ("root", size::root),
     ("root-free", size::root_free),
     ("selinux", system::selinux),
+    (share::CHECK, share::missing_program),
     ("storage", storage::storage),
     ("swap", system::swap),
     ("sysctl", programs::sysctls),
@@ -120,6 +128,10 @@ const IMAGE_STORAGE_CHECKS: &[&str] = &[
 /// Checks one host, and returns the findings. A node that the specification does not contain has no requirements, and
 /// so no findings.
 pub fn host(spec: &Spec, name: &NodeName, facts: &HostFacts) -> Vec<Finding> {
+    findings_of_host(spec, name, facts, None)
+}
+
+fn findings_of_host(spec: &Spec, name: &NodeName, facts: &HostFacts, seen: Option<&Host>) -> Vec<Finding> {
     let Some(node) = spec.nodes.get(name) else { return Vec::new() };
     let profile = spec.profile_of(node);
     let size = profile.size(spec.machines, node.role);
@@ -142,8 +154,10 @@ pub fn host(spec: &Spec, name: &NodeName, facts: &HostFacts) -> Vec<Finding> {
         virtual_addresses,
         ingress,
         storage,
+        mount_program: share::program(spec, node.role),
         installed,
         facts,
+        seen,
     };
     let is_applicable = |word: &str| node.role.is_of_kubernetes() || IMAGE_STORAGE_CHECKS.contains(&word);
     CHECKS.iter().filter(|(word, _)| is_applicable(word)).flat_map(|(word, check)| check(&checked_host(word))).collect()
@@ -172,7 +186,7 @@ pub fn all(spec: &Spec, observed: &Observed) -> Vec<Finding> {
     for name in spec.nodes.keys() {
         match observed.hosts.get(name) {
             Some(Fact::Known(seen)) => {
-                findings.extend(host(spec, name, &seen.facts));
+                findings.extend(findings_of_host(spec, name, &seen.facts, Some(seen)));
                 findings.extend(setup::findings(spec, name, seen));
                 hosts.insert(name, &seen.facts);
             }
@@ -183,6 +197,7 @@ pub fn all(spec: &Spec, observed: &Observed) -> Vec<Finding> {
     }
     findings.extend(cluster(spec, &hosts));
     findings.extend(network::kernels(spec, observed));
+    findings.extend(different_shares(spec, observed));
     findings.extend(network::policies(spec, observed));
     findings.extend(unmaintained_version(spec, observed));
     findings.sort();

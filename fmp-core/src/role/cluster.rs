@@ -14,6 +14,7 @@ use super::{
 use crate::{
     graph::{Added, Builder},
     resource::{Object, Resource, ResourceId},
+    spec::SharedVolumes,
 };
 
 /// The recipe of a role, with the positions of those resources that resources on other nodes need.
@@ -23,6 +24,7 @@ pub(super) struct CompiledRole<'a> {
     node_object: Option<usize>,
     flanneld: Option<usize>,
     policies: Option<usize>,
+    share: Option<usize>,
     /// The positions of the images that components need.
     images: Vec<usize>,
     /// The images that nodes pull from the image storage, by reference.
@@ -47,6 +49,7 @@ impl<'a> CompiledRole<'a> {
             node_object: template.position(key::NODE_OBJECT),
             flanneld: unit(unit::FLANNELD),
             policies: unit(unit::POLICIES),
+            share: unit(unit::SHARE),
             images: images.collect(),
             pulled: positions(key::image),
             stored: positions(key::stored_image),
@@ -72,6 +75,9 @@ pub(super) struct Cluster {
     apiservers: Vec<Added>,
     node_objects: Vec<Added>,
     flannelds: Vec<Added>,
+    /// The `StorageClass` of shared volumes, and the units that mount their file system.
+    shared_class: Option<Added>,
+    shares: Vec<Added>,
     pulled: Vec<(Arc<str>, Added)>,
     stored: BTreeMap<Arc<str>, Added>,
     registry: Option<Added>,
@@ -105,7 +111,10 @@ impl Cluster {
             components::ordered(common.spec, prerequisites.clone().chain(&common.user_objects).cloned().collect());
         let needs_images: Vec<bool> = objects.iter().map(|object| common.images.are_needed_by(object)).collect();
         let is_policy: Vec<bool> = prerequisites.map(|object| object.kind() == "NetworkPolicy").collect();
+        let class = common.spec.components.shared_volumes.as_ref().map(SharedVolumes::key_of_class);
+        let class = class.and_then(|key| objects.iter().position(|object| object.key == key));
         let added: Vec<Added> = objects.into_iter().map(|object| self.add_object(builder, object)).collect();
+        self.shared_class = class.map(|at| added[at]);
         order.into_iter().for_each(|(later, earlier)| builder.needs(added[later], added[earlier]));
         self.before_enforcement.extend(added.iter().zip(is_policy).filter_map(|(added, is)| is.then_some(*added)));
         let mut remaining = added.iter();
@@ -134,6 +143,7 @@ impl Cluster {
         self.node_objects.extend(part(role.node_object));
         self.flannelds.extend(part(role.flanneld));
         self.enforcers.extend(part(role.policies));
+        self.shares.extend(part(role.share));
         self.images.extend(role.images.iter().map(|at| parts[*at]));
         let image = |(reference, at): &(Arc<str>, usize)| (reference.clone(), parts[*at]);
         self.pulled.extend(role.pulled.iter().map(image));
@@ -156,6 +166,9 @@ impl Cluster {
         }
         for object in &self.before_enforcement {
             self.enforcers.iter().for_each(|enforcer| builder.needs(*enforcer, *object));
+        }
+        if let Some(class) = self.shared_class {
+            self.shares.iter().for_each(|share| builder.needs(class, *share));
         }
         for right in &self.rights_of_flanneld {
             self.flannelds.iter().for_each(|flanneld| builder.needs(*flanneld, *right));

@@ -9,7 +9,7 @@ use fmp_core::{
     resource::{KeyKind, PackageSource, Resource, Scope, Way, programs},
     role::{
         self, LowerError,
-        paths::{ENCRYPTION_KEYS, REMOVABLE_UNITS, UPDATES, start_record, unit::APISERVER},
+        paths::{ENCRYPTION_KEYS, REMOVABLE_UNITS, SHARE_NOTE, UPDATES, start_record, unit::APISERVER},
     },
     spec::{Role, Spec},
     upgrade::Route,
@@ -47,6 +47,9 @@ pub fn questions(spec: &Spec, desired: &Desired) -> Questions {
         host.ask_for_text(UPDATES);
         // A plan notes the nodes that can't enforce policies.
         host.modules.extend(spec.enforces_policies.then(|| KERNEL_MODULE.to_owned()));
+        if spec.share_of(node.role).is_some() {
+            host.ask_for_text(SHARE_NOTE);
+        }
         if host.main {
             files_about_keys(spec).for_each(|path| host.ask_for_text(path));
         }
