@@ -21,13 +21,21 @@ pub(super) const PROGRAMS: &[&str] = &["debugfs", "mkfs.ext4", QEMU];
 
 const QEMU: &str = "qemu-system-x86_64";
 
-/// The number of processors and the memory in MiB, as in the profile `local-vm`.
-const CPUS: &str = "2";
+/// The number of processors and the memory in MiB, as in the profile `local-vm`. Two emulated processors spend much of their time
+/// waiting for each other's locks when the computer is busy.
+const CPUS: &str = "1";
 const MEMORY: &str = "2048";
 
-/// The kernel's arguments for an emulated processor. On a busy computer the kernel would take the processor's counter for
-/// unreliable, and use a clock that is many times slower to read. The other two save work that only a real processor needs.
-const FOR_EMULATION: &str = "tsc=reliable mitigations=off no5lvl";
+/// The oldest model with x86-64-v2. On later ones, programs and the kernel choose instructions that are slower to emulate.
+const CPU_MODEL: &str = "Nehalem";
+
+/// The kernel's arguments for an emulated processor.
+///
+/// - On a busy computer the kernel would take the processor's counter for unreliable, and use a clock that is much slower to read.
+/// - QEMU translates code again for each address at which it is mapped. With random addresses it does so for every new process.
+/// - With exact timers, the runtime of each busy Go program wakes up thousands of times a second, which uses the whole processor.
+/// - The other two save work that test machines don't need.
+const FOR_EMULATION: &str = "tsc=reliable norandmaps highres=off mitigations=off init_on_alloc=0";
 
 /// The file in a machine's folder that names another device for the root file system, such as a logical volume.
 const ROOT: &str = "root-device";
@@ -49,7 +57,7 @@ pub(super) fn command(folder: &Path, cable: &str, address: Ipv4Addr) -> Result<V
         "-accel",
         "tcg,thread=multi",
         "-cpu",
-        "max",
+        CPU_MODEL,
         "-smp",
         CPUS,
         "-m",
