@@ -4,6 +4,7 @@ mod pods;
 mod rules;
 
 use std::{
+    cell::RefCell,
     fs,
     path::{Path, PathBuf},
     time::{Duration, Instant},
@@ -42,6 +43,8 @@ struct Site<'a> {
     without: PathBuf,
     server: Pod,
     peers: Vec<Pod>,
+    /// The changes during which a request failed twice. They fail the test at its end, so that one run gives all figures.
+    outages: RefCell<Vec<String>>,
 }
 
 pub(crate) fn run(lab: &Lab) {
@@ -58,6 +61,7 @@ pub(crate) fn run(lab: &Lab) {
     site.check_enforcement_ends();
     site.print_speed("without the program");
     site.check_components();
+    assert!(site.outages.borrow().is_empty(), "requests failed twice: {:?}", site.outages.borrow());
     lab.destroy_for(&site.file);
 }
 
@@ -98,7 +102,14 @@ impl<'a> Site<'a> {
         let peers = [("shop", "front"), ("shop", "other"), ("guests", "guest")];
         let peers = peers.into_iter().flat_map(|(space, app)| [(space, app, 0), (space, app, 1)]);
         let mut peers = pods::create(lab, &without, &peers.chain([("shop", "orders", 0)]).collect::<Vec<_>>());
-        Self { lab, file, without, server: peers.pop().expect("it is the last one"), peers }
+        Self {
+            lab,
+            file,
+            without,
+            server: peers.pop().expect("it is the last one"),
+            peers,
+            outages: RefCell::default(),
+        }
     }
 
     fn kubectl(&self, args: &[&str]) -> String {
@@ -219,8 +230,8 @@ impl<'a> Site<'a> {
         }
     }
 
-    /// Makes a change while a pod connects 20 times a second to the server, at an allowed port and at a forbidden one. Returns for
-    /// how many milliseconds the forbidden port was open.
+    /// Makes a change while a pod connects 20 times a second to an allowed port of the server, and also tries a forbidden one.
+    /// Returns for how many milliseconds the forbidden port was open.
     fn watch(&self, what: &str, change: impl FnOnce()) -> u64 {
         let (client, address) = (self.peer("front-2"), &self.server.service);
         client.command(self.lab, &format!("watch {address}:8080 {address}:8081"));
@@ -231,7 +242,8 @@ impl<'a> Site<'a> {
             "  {what}: {requests} requests, {once} failed once, {twice} twice, the slowest took {slowest} ms; the forbidden \
              port was open for {open} ms"
         ));
-        assert!(requests > 0 && twice == 0, "{what}");
+        assert!(requests > 0, "{what}");
+        self.outages.borrow_mut().extend((twice > 0).then(|| what.to_owned()));
         open
     }
 
