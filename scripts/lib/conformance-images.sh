@@ -107,7 +107,7 @@ make_images() {
         */nonewprivs:*) image "$name" '"Cmd":["nnp"]' busybox nonewprivs ;;
         */nginx:* | */httpd:*) image "$name" '"Cmd":["httpd","-f","-h","/usr/share/nginx/html"]' busybox ;;
         */glibc-dns-testing:* | */jessie-dnsutils:*) image "$name" '"Cmd":["sh"]' busybox tools ;;
-        */sample-apiserver:*) image "$name" '"Entrypoint":["/sample-apiserver"]' busybox apiserver ;;
+        */sample-apiserver:*) [[ ! -x $work/bin/sample-apiserver ]] || image "$name" '"Entrypoint":["/sample-apiserver"]' busybox apiserver ;;
         */etcd:*) image "$name" '"Cmd":["etcd"]' busybox etcd ;;
         esac
     done

@@ -4,7 +4,8 @@
 # With the argument `network-policies` it runs the specs `Netpol` instead, on two virtual machines. Their reports are in the
 # subfolder of that name.
 #
-# FMP_FOCUS chooses other specs, by a regular expression. FMP_SPECS_MINUTES limits their time. FMP_KEEP=1 keeps the machines.
+# FMP_FOCUS chooses other specs, by a regular expression. FMP_SPECS_MINUTES limits their time, and FMP_SPECS_AT_ONCE says how many
+# run at the same time. FMP_KEEP=1 keeps the machines.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 . scripts/lib/prerequisites.sh
@@ -67,7 +68,6 @@ build_tests() {
     go_with "$version" test -c -vet=off "$small $set.gitVersion=v$version $set.gitMajor=$major $set.gitMinor=$minor" \
         -o "$work/bin/e2e.test" k8s.io/kubernetes/test/e2e
     go_with "$version" build "$small" -o "$work/bin/" "$images/agnhost" "$images/nonewprivs" github.com/onsi/ginkgo/v2/ginkgo
-    go_with "$sample_version" build "$small" -o "$work/bin/" k8s.io/sample-apiserver
     install "$(blob kubectl)" "$work/bin/kubectl"
 }
 
@@ -130,13 +130,15 @@ cargo test --quiet --workspace --test real --no-run
 mkdir -p "$work/bin" "$reports"
 say "building the tests of Kubernetes $version"
 [[ -x $work/bin/kubectl ]] || build_tests
+# Only specs of conformance use this server.
+[[ -n $nodes || -x $work/bin/sample-apiserver ]] || go_with "$sample_version" build -ldflags='-s -w' -o "$work/bin/" k8s.io/sample-apiserver
 sources=$(module_field "$version" Dir)/test/images
 make_images
 say "creating the cluster"
 create_cluster
 say "running the specs; $reports/all.log shows how far they are"
 printf 'skipped: %s\n' "${skipped[@]}"
-! specs all "--procs=$processes" "--focus=${FMP_FOCUS:-$focus}" "${skipped[@]/#/--skip=}" || exit 0
+! specs all "--procs=${FMP_SPECS_AT_ONCE:-$processes}" "--focus=${FMP_FOCUS:-$focus}" "${skipped[@]/#/--skip=}" || exit 0
 failed=$(failed_specs all)
 [[ -n $failed ]] || die "the tests have failed outside of a spec"
 say "repeating $(wc --lines <<<"$failed") specs alone"
