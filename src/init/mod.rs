@@ -8,6 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use fmp_bundle::Manifest;
 use fmp_core::{
     KubeVersion,
     bundle::Lock,
@@ -106,9 +107,9 @@ fn text(environment: Environment, purpose: Purpose, locked: Option<KubeVersion>)
 
 /// Whether a new cluster can enforce network policies. A bundle that the user has built or described already may lack the program.
 fn can_enforce_policies(files: &Files, environment: Environment, lock: Option<&Lock>) -> bool {
-    let description = fs::read_to_string(files.file.with_file_name("bundle.toml"));
+    let description = Manifest::read(&files.file.with_file_name("bundle.toml"));
     let has_program = lock.is_none_or(|lock| lock.entry(POLICY_PROGRAM).is_some())
-        && description.ok().is_none_or(|text| text.contains(POLICY_PROGRAM));
+        && description.ok().is_none_or(|manifest| manifest.outline().entry(POLICY_PROGRAM).is_some());
     match environment {
         // The kernels of all supported systems have the module.
         Environment::Ssh => has_program,

@@ -67,5 +67,7 @@ fn new_clusters_enforce_policies_if_their_bundle_can() {
     assert!(enforces(None));
     assert!(enforces(Some(("bundle.lock", include_str!("../../fixtures/bundle-policies.lock")))));
     assert!(!enforces(Some(("bundle.lock", include_str!("../../fixtures/bundle.lock")))));
-    assert!(!enforces(Some(("bundle.toml", include_str!("../released/fixtures/bundle.toml")))));
+    let earlier = include_str!("../released/fixtures/bundle.toml");
+    assert!(!enforces(Some(("bundle.toml", earlier))));
+    assert!(!enforces(Some(("bundle.toml", &format!("# without kube-network-policies\n{earlier}")))));
 }
