@@ -32,6 +32,7 @@ type Files = BTreeMap<String, Fact<FileSeen>>;
 const MISSING_ANSWER: &str = "the host's answer does not contain it";
 
 /// Reads the answer of a probe. `asked_ms` lasts from the question to the answer, in milliseconds of this computer's clock.
+/// Returns the host, and whether it enforces network policies if it has answered that.
 ///
 /// # Errors
 /// The answer is incomplete, or contains a line that the probe does not write.
@@ -40,7 +41,7 @@ pub(super) fn read(
     ask: &HostQuestions,
     asked_ms: &RangeInclusive<i64>,
     redaction: &Redaction<'_>,
-) -> Result<Host, UnreadableAnswer> {
+) -> Result<(Host, Option<bool>), UnreadableAnswer> {
     let sections = Sections::parse(answer)?;
     let texts = Texts::read(&sections)?;
     let units = Units::read(&sections)?;
@@ -54,7 +55,7 @@ pub(super) fn read(
     let facts = facts(&sections, &texts, &units, ask, asked_ms)?;
     // The later of the two clocks is used, so that a backup that was just made never lies in the future.
     let now_ms = asked_ms.end() + facts.clock_offset_ms.max(0);
-    Ok(Host {
+    let host = Host {
         facts,
         ledger: ledger(&texts, cluster_id.known().map_or("", String::as_str)),
         cluster_id,
@@ -77,7 +78,8 @@ pub(super) fn read(
             .into_iter()
             .map(|(name, path)| (name, absolute(&path).to_owned()))
             .collect(),
-    })
+    };
+    Ok((host, health::enforces_policies(&sections)))
 }
 
 /// Returns the state of each unit. If a step was interrupted between two renames, etcd's data is not where its unit requires it.

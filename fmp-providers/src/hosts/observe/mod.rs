@@ -138,9 +138,7 @@ async fn probe(
     }
     // If this computer's clock was set back during the probe, the range contains only the time of the question.
     let asked = begun..=unix_ms().max(begun);
-    let text = output.text();
-    let health = ask.health.as_ref().map(|_| sections::Sections::parse(&text)).transpose()?;
-    Ok((answer::read(&text, ask, &asked, redaction)?, health.as_ref().and_then(health::enforces_policies)))
+    Ok(answer::read(&output.text(), ask, &asked, redaction)?)
 }
 
 /// Returns the time of this computer's clock, in milliseconds since 1970.
