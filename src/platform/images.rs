@@ -5,12 +5,13 @@ use std::{
     path::Path,
 };
 
+use fmp_bundle::path_without_dots;
 use fmp_core::resource::full_reference;
 
 use super::{
     Decisions, NameOfImage, Report, argument, listed,
     pods::Needs,
-    saved::{Image, PLATFORM, without_dots},
+    saved::{Image, PLATFORM},
 };
 
 /// The number of digits with which Docker prints the ID of an image.
@@ -70,7 +71,7 @@ fn rename(saved: &mut [Image], names: &[NameOfImage], report: &mut Report) {
     for NameOfImage { image: wanted, reference } in names {
         let is_meant = |image: &Image| {
             let digits = wanted.strip_prefix("sha256:").unwrap_or(wanted);
-            Path::new(&image.source) == without_dots(Path::new(wanted))
+            Path::new(&image.source) == path_without_dots(Path::new(wanted))
                 || digits.len() >= ID_DIGITS && image.id.hex().starts_with(digits)
         };
         let ids: BTreeSet<_> = saved.iter().filter(|image| is_meant(image)).map(|image| image.id).collect();

@@ -9,9 +9,10 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     io::{self, Read, Seek as _, SeekFrom},
-    path::{Component, Path, PathBuf},
+    path::{Path, PathBuf},
 };
 
+use fmp_bundle::path_without_dots;
 use fmp_core::{
     Digest,
     resource::{ImageName, full_reference},
@@ -192,13 +193,15 @@ impl Saved {
         let (mut parts, mut links) = (BTreeMap::new(), Vec::new());
         for entry in tar::Archive::new(File::open(&whole.file)?).entries_with_seek()? {
             let entry = entry.map_err(|_| Flaw::CutOff)?;
-            let (name, offset, size) = (without_dots(&entry.path()?), entry.raw_file_position(), entry.size());
+            let (name, offset, size) = (path_without_dots(&entry.path()?), entry.raw_file_position(), entry.size());
             match (entry.header().entry_type(), entry.link_name()?) {
                 _ if offset.saturating_add(size) > whole.size => return Err(Flaw::CutOff),
                 (EntryType::Regular, _) => _ = parts.insert(name, Part { offset, size, ..whole.clone() }),
                 // `docker save` writes a layer once, and links to it.
-                (EntryType::Symlink, Some(target)) => links.push((without_dots(&name.with_file_name(&*target)), name)),
-                (EntryType::Link, Some(target)) => links.push((without_dots(&target), name)),
+                (EntryType::Symlink, Some(target)) => {
+                    links.push((path_without_dots(&name.with_file_name(&*target)), name))
+                }
+                (EntryType::Link, Some(target)) => links.push((path_without_dots(&target), name)),
                 _ => {}
             }
         }
@@ -242,7 +245,7 @@ impl Saved {
 
     fn docker_image(&self, source: &str, listed: &DockerImage) -> Result<Image, Flaw> {
         let part = |path: &PathBuf| {
-            let part = self.0.get(&without_dots(path)).ok_or_else(|| Flaw::Lacks(path.display().to_string()))?;
+            let part = self.0.get(&path_without_dots(path)).ok_or_else(|| Flaw::Lacks(path.display().to_string()))?;
             // A file that is named after a digest has this digest.
             let digest = path.file_stem().and_then(|stem| Digest::from_hex(stem.to_str()?).ok());
             Ok::<_, Flaw>(Part { digest, ..part.clone() })
@@ -294,17 +297,4 @@ fn image(source: &str, names: BTreeSet<String>, config: Part, mut layers: Vec<Pa
 /// The full references of those `names` that have a tag. A bundle holds images only by their tags.
 fn full_names<'n>(names: impl Iterator<Item = &'n String>) -> BTreeSet<String> {
     names.map(|name| full_reference(name)).filter(|name| ImageName::parse(name).is_some()).collect()
-}
-
-/// A path inside an archive without `.` and `..`.
-pub(super) fn without_dots(path: &Path) -> PathBuf {
-    let mut plain = PathBuf::new();
-    for component in path.components() {
-        match component {
-            Component::Normal(name) => plain.push(name),
-            Component::ParentDir => _ = plain.pop(),
-            Component::Prefix(_) | Component::RootDir | Component::CurDir => {}
-        }
-    }
-    plain
 }

@@ -27,6 +27,7 @@
 //! and Debian packages with the keys of this computer's apt. Every later build must give the same bytes as `bundle.lock` says. Go
 //! programs have the same bytes only with the same Go toolchain, so a lock with such programs is only valid for one site.
 
+mod archive_path;
 mod build;
 mod cache;
 mod download;
@@ -38,6 +39,8 @@ mod source;
 mod store;
 mod tool;
 
+#[doc(hidden)]
+pub use archive_path::path_without_dots;
 pub use build::{BuildError, Change, Progress, Stage, build, build_with};
 pub use download::{DownloadError, Transfer};
 pub use hash::digest_of;

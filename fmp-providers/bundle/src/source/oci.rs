@@ -9,7 +9,7 @@ use std::{
     collections::BTreeMap,
     fs::File,
     io::{self, Read, Seek, SeekFrom, Write},
-    path::{Component, Path, PathBuf},
+    path::{Path, PathBuf},
 };
 
 use fmp_core::{Digest, resource::full_reference};
@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use tar::{EntryType, Header};
 
 use super::SourceError;
-use crate::hash::Hashed;
+use crate::{hash::Hashed, path_without_dots};
 
 const MANIFEST_TYPE: &str = "application/vnd.oci.image.manifest.v1+json";
 const CONFIG_TYPE: &str = "application/vnd.oci.image.config.v1+json";
@@ -364,19 +364,6 @@ impl Archive {
         let Some(part) = self.parts.get(Path::new(name)) else { return Ok(None) };
         Ok(serde_json::from_slice(&part.text()?).ok())
     }
-}
-
-/// Returns a path inside an archive without `.` and `..`.
-fn path_without_dots(path: &Path) -> PathBuf {
-    let mut plain = PathBuf::new();
-    for component in path.components() {
-        match component {
-            Component::Normal(name) => plain.push(name),
-            Component::ParentDir => _ = plain.pop(),
-            Component::Prefix(_) | Component::RootDir | Component::CurDir => {}
-        }
-    }
-    plain
 }
 
 #[cfg(test)]
