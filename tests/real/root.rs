@@ -17,7 +17,7 @@ blockdev --rereadpt $D || true; udevadm settle
 vgcreate --quiet os $D-part1; lvcreate --quiet --size 2g --name root os; lvcreate --quiet --size 8m --name others os
 head -c 8M /dev/urandom >/dev/os/others
 mkfs.ext4 -q /dev/os/root; mount /dev/os/root /mnt
-systemd-run --quiet --unit copy sh -c 'cp -ax / /mnt && umount /mnt && touch /run/copied'";
+systemd-run --quiet --unit copy sh -c 'cp -ax /. /mnt && umount /mnt && touch /run/copied'";
 
 /// Extends the partition to 7 GiB, as `growpart` does, which the machine does not have.
 const GROW_PARTITION: &str = r"D=/dev/disk/by-id/virtio-vm1-a
