@@ -199,7 +199,7 @@ impl Saved {
                 (EntryType::Regular, _) => _ = parts.insert(name, Part { offset, size, ..whole.clone() }),
                 // `docker save` writes a layer once, and links to it.
                 (EntryType::Symlink, Some(target)) => {
-                    links.push((path_without_dots(&name.with_file_name(&*target)), name))
+                    links.push((path_without_dots(&name.with_file_name(&*target)), name));
                 }
                 (EntryType::Link, Some(target)) => links.push((path_without_dots(&target), name)),
                 _ => {}
