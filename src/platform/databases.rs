@@ -9,6 +9,9 @@ use super::{
     pods::{number, service_ports, short_name},
 };
 
+/// The label with its own name that each pod of a `StatefulSet` gets.
+const POD_NAME_LABEL: &str = "statefulset.kubernetes.io/pod-name";
+
 /// Moves the objects of the decided databases out of `objects`, and asks about each other workload that could be a database.
 pub(super) fn take(
     objects: &mut Vec<Object>,
@@ -50,7 +53,7 @@ fn copies(workload: &Object) -> Option<u16> {
     // Kubernetes creates one pod if the number is missing.
     let has_default = ["StatefulSet", "Deployment"].contains(&workload.kind());
     let default = (has_default && spec.get("replicas").is_none_or(|value| *value == Tree::Null)).then_some(1);
-    number(spec, "replicas").or_else(|| number(spec, "instances")).or(default)
+    ["replicas", "instances", "numberOfInstances"].into_iter().find_map(|key| number(spec, key)).or(default)
 }
 
 fn ask(all: &[Object], workload: &Object, report: &mut Report) {
@@ -145,7 +148,12 @@ fn belongs_to(all: &[Object], workload: &Object, service: &str, object: &Object)
     };
     let is_selected = |other: &Object| {
         let tree = other.tree();
-        selector.iter().all(|(key, value)| tree.at(["spec", "template", "metadata", "labels", key]) == Some(value))
+        let is_own_pod =
+            |name: &Tree| name.text().and_then(|name| name.rsplit_once('-')).unzip().0 == Some(other.name());
+        selector.iter().all(|(key, value)| match key.as_str() {
+            POD_NAME_LABEL => other.kind() == "StatefulSet" && is_own_pod(value),
+            key => tree.at(["spec", "template", "metadata", "labels", key]) == Some(value),
+        })
     };
     let mut others = all.iter().filter(|other| manifest::is_workload(other.kind()) && other.key != workload.key);
     is_selected(workload) && !others.any(is_selected)

@@ -6,11 +6,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use fmp_core::manifest::ManifestFile;
+use fmp_core::{
+    manifest::ManifestFile,
+    platform::{DESCRIPTION, SUMS},
+};
 use miette::{IntoDiagnostic as _, WrapErr as _, miette};
 
 use super::{
-    Report, argument, listed,
+    Report, argument,
     saved::{Flaw, Image, Saved},
 };
 use crate::cluster::text;
@@ -37,15 +40,20 @@ struct Reader<'a> {
 
 /// Reads `root` and its subfolders, without hidden files and without the paths in `skipped`.
 pub(super) fn read(root: &Path, scratch: &Path, skipped: &[PathBuf], report: &mut Report) -> miette::Result<Content> {
-    let skipped: Vec<PathBuf> = skipped.iter().map(|path| root.join(path)).collect();
-    if let Some(missing) = skipped.iter().find(|path| path.symlink_metadata().is_err()) {
+    let absolute = std::path::absolute(root).unwrap_or_else(|_| root.to_owned());
+    let skipped: Vec<PathBuf> =
+        skipped.iter().map(|path| root.join(path.strip_prefix(&absolute).unwrap_or(path))).collect();
+    if let Some(missing) = skipped.iter().find(|path| !path.starts_with(root) || path.symlink_metadata().is_err()) {
         let help = format!("the paths of `--skip` are relative to {}", root.display());
-        return Err(miette!(help = help, "{} does not exist", missing.display()));
+        return Err(miette!(help = help, "{} does not exist in the vendor's folder", missing.display()));
     }
     let mut reader = Reader { root, scratch, skipped, content: Content::default(), unused: Vec::new(), report };
     reader.folder(root)?;
     if !reader.unused.is_empty() {
-        reader.report.notes.push(format!("left out, since it is no manifest and no image: {}", listed(&reader.unused)));
+        reader
+            .report
+            .notes
+            .push(format!("left out, since it is no manifest and no image: {}", reader.unused.join(", ")));
     }
     Ok(reader.content)
 }
@@ -77,6 +85,8 @@ impl Reader<'_> {
         } else if path.is_dir() && path.is_symlink() {
             // Links to folders could form a loop.
             self.report.lacks(format!("{name} is a link to a folder. Copy that folder here."), [skip(&name)]);
+        } else if [DESCRIPTION, SUMS].iter().all(|file| path.join(file).is_file()) {
+            self.report.notes.push(format!("left out, since it is a packed archive: {name}"));
         } else if path.is_dir() {
             self.folder(path)?;
         } else if !path.exists() {
@@ -85,6 +95,9 @@ impl Reader<'_> {
             self.unused.push(name);
         } else if ["yaml", "yml", "json"].contains(&extension.as_str()) {
             self.content.manifests.push(ManifestFile { name: path.display().to_string(), text: text::read(path)? });
+        } else if path.file_stem().is_some_and(|stem| is_yaml(Path::new(stem))) && ["gz", "zst"].contains(&&*extension)
+        {
+            self.report.lacks(format!("{name} is a compressed manifest. Decompress it."), [skip(&name)]);
         } else {
             self.add_images(&name, Saved::from_file(path, self.scratch));
         }
@@ -92,6 +105,11 @@ impl Reader<'_> {
     }
 
     fn add_images(&mut self, name: &str, saved: Result<Option<Saved>, Flaw>) {
+        if let Some(inside) = saved.iter().flatten().flat_map(Saved::paths).find(|path| is_yaml(path)) {
+            let what =
+                format!("{name} contains {}, which is not read there. Move it into a plain folder.", inside.display());
+            return self.report.lacks(what, [skip(name)]);
+        }
         match saved.and_then(|saved| saved.map_or(Ok(Vec::new()), |saved| saved.images(name))) {
             Ok(images) if images.is_empty() => self.unused.push(name.to_owned()),
             Ok(images) => self.content.images.extend(images),
@@ -106,4 +124,8 @@ impl Reader<'_> {
 
 fn skip(name: &str) -> String {
     format!("--skip {}", argument(name))
+}
+
+fn is_yaml(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| ["yaml", "yml"].iter().any(|own| extension.eq_ignore_ascii_case(own)))
 }

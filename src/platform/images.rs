@@ -6,7 +6,7 @@ use std::{
 };
 
 use fmp_bundle::path_without_dots;
-use fmp_core::resource::full_reference;
+use fmp_core::resource::{ImageName, full_reference};
 
 use super::{
     Decisions, NameOfImage, Report, argument, listed,
@@ -110,7 +110,9 @@ fn report_missing(
     for (name, users) in needs.images.iter().filter(|(name, _)| !chosen.contains_key(*name)) {
         let what = format!("No file has the image {name}. It is used by {}.", listed(users));
         let pull = format!("--pull {}", argument(name));
-        if needs.never_pulled.contains(name) {
+        if !name.contains('@') && ImageName::parse(name).is_none() {
+            report.lacks(format!("{name} is not the name of an image. Correct it in {}.", listed(users)), []);
+        } else if needs.never_pulled.contains(name) {
             report.lacks(format!("{what} Its pods have `imagePullPolicy: Never`."), renamings(saved, needs, name));
         } else if pulled.contains(name) {
             report.notes.push(format!("nodes will pull {name} from its registry"));

@@ -10,6 +10,7 @@ mod images;
 mod objects;
 mod pods;
 mod saved;
+mod secrets;
 mod write;
 
 use std::{collections::BTreeSet, path::Path};
@@ -74,9 +75,9 @@ pub fn pack(folder: &Path, to: &Path, decisions: &Decisions) -> Result<Report> {
     }
     // Beside the archive, because images may be too large for the system's temporary folder.
     let parent = to.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let scratch = tempfile::Builder::new().prefix(".fmp-pack-").tempdir_in(parent);
+    let mut report = Report { notes: notes_about_leftovers(parent), ..Report::default() };
+    let scratch = tempfile::Builder::new().prefix(SCRATCH).tempdir_in(parent);
     let scratch = scratch.into_diagnostic().wrap_err_with(|| format!("{} can't be written", to.display()))?;
-    let mut report = Report::default();
     let content = folder::read(folder, scratch.path(), &decisions.skipped, &mut report)?;
     let described = objects::describe(&content.manifests, decisions, &mut report)?;
     let images = images::choose(content.images, &described.needs, decisions, &mut report);
@@ -87,6 +88,17 @@ pub fn pack(folder: &Path, to: &Path, decisions: &Decisions) -> Result<Report> {
         std::fs::rename(&new, to).into_diagnostic().wrap_err_with(|| format!("{} can't be written", to.display()))?;
     }
     Ok(report)
+}
+
+/// The beginning of the name of the folder in which an archive is made.
+const SCRATCH: &str = ".fmp-pack-";
+
+/// Names the folders that killed runs have left in `parent`. They are hidden, and may be large.
+fn notes_about_leftovers(parent: &Path) -> Vec<String> {
+    let entries = std::fs::read_dir(parent).into_iter().flatten().flatten();
+    let left = entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(SCRATCH));
+    left.map(|entry| format!("delete {}, unless another `fmp platform pack` is running", entry.path().display()))
+        .collect()
 }
 
 /// A warning for each image that the platform's pods use, and that neither its archive nor the bundle has.

@@ -1,4 +1,4 @@
-//! Reads the manifests, and finds the namespace, the entrance and the Secrets of the archive.
+//! Reads the manifests, and finds the namespace and the entrance of the archive.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,17 +6,19 @@ use fmp_core::{
     NodeName,
     manifest::{
         self, ManifestFile,
-        chart::{self, SecretKeys},
+        chart::{self, SecretKeys, Shipped},
     },
-    platform::{DatabaseSet, INSTALLATION, LICENCE_SECRET, TLS_SECRET, WebEntrance, is_installation, is_key_of_secret},
+    platform::{DatabaseSet, INGRESS, INSTALLATION, WebEntrance, is_installation, is_older},
+    profile::Profiles,
     resource::Object,
     tree::Tree,
 };
 use miette::WrapErr as _;
 
 use super::{
-    Decisions, Entrance, RandomSecret, Report, argument, databases, listed,
-    pods::{Needs, SecretUse, service_ports, short_name},
+    Decisions, Entrance, Report, databases, listed,
+    pods::{Needs, service_ports, short_name},
+    secrets,
 };
 
 /// The namespace of objects that name none, until a person has decided it.
@@ -44,27 +46,43 @@ pub(super) fn describe(
 ) -> miette::Result<Described> {
     let default = decisions.namespace.as_ref().map_or(UNDECIDED, NodeName::as_str);
     let parsed = chart::parse_in_namespace(files, default).map_err(miette::Report::new);
-    let (folder, shipped) = parsed.wrap_err("the manifests can't be packed; `--skip PATH` leaves out a file")?;
-    let mut objects = folder.objects;
+    let Shipped { mut objects, secrets: shipped, namespaces_of_secrets, other_hooks, .. } =
+        parsed.wrap_err("the manifests can't be packed; `--skip PATH` leaves out a file")?;
     report.objects = objects.len();
     check_objects(&objects, report);
-    let version = decisions.version.clone().filter(|version| version.contains(|c: char| c.is_ascii_digit()));
-    if version.is_none() {
-        report.ask("Which version of the platform is this?".to_owned(), ["--platform-version NUMBER".to_owned()]);
+    if !other_hooks.is_empty() {
+        let hooks = other_hooks.join(", ");
+        report.notes.push(format!("left out, since Helm runs them only to test, delete or roll back: {hooks}"));
     }
-    let (needs, namespace) = (Needs::of(&objects), namespace(&objects, decisions, report));
+    let version = version(decisions, report);
+    let (needs, namespace) = (Needs::of(&objects), namespace(&objects, &namespaces_of_secrets, decisions, report));
     let all = objects.clone();
     let databases = databases::take(&mut objects, decisions, report);
     Ok(Described {
         title: decisions.title.as_deref().unwrap_or(DEFAULT_TITLE).to_owned(),
-        version: version.unwrap_or_default(),
+        version,
         namespace,
         entrance: entrance(&all, &objects, decisions, report),
         databases,
-        secrets: secrets(&needs, &shipped, decisions, report),
+        secrets: secrets::decide(&needs, &shipped, decisions, report),
         objects,
         needs,
     })
+}
+
+fn version(decisions: &Decisions, report: &mut Report) -> String {
+    let Some(version) = decisions.version.clone().filter(|version| version.contains(|c: char| c.is_ascii_digit()))
+    else {
+        report.ask("Which version of the platform is this?".to_owned(), ["--platform-version NUMBER".to_owned()]);
+        return String::new();
+    };
+    // A profile of the user may allow it.
+    let profiles = Profiles::shipped();
+    let mut limits = profiles.names().filter_map(|name| profiles.load(name).ok()?.platform);
+    if let Some(least) = limits.find(|least| is_older(&version, least)) {
+        report.notes.push(format!("version {version} is too old: FMP installs {least} and later"));
+    }
+    version
 }
 
 fn check_objects(objects: &[Object], report: &mut Report) {
@@ -81,8 +99,9 @@ fn check_objects(objects: &[Object], report: &mut Report) {
     }
 }
 
-fn namespace(objects: &[Object], decisions: &Decisions, report: &mut Report) -> String {
+fn namespace(objects: &[Object], of_secrets: &BTreeSet<String>, decisions: &Decisions, report: &mut Report) -> String {
     let mut named: BTreeSet<&str> = objects.iter().filter_map(Object::namespace).collect();
+    named.extend(of_secrets.iter().map(String::as_str));
     named.extend(decisions.namespace.as_ref().map(NodeName::as_str));
     if named.remove(UNDECIDED) || named.is_empty() && !objects.is_empty() {
         let answers = named.iter().copied().chain(named.is_empty().then_some("NAME"));
@@ -104,6 +123,16 @@ fn namespace(objects: &[Object], decisions: &Decisions, report: &mut Report) -> 
 fn entrance(all: &[Object], others: &[Object], decisions: &Decisions, report: &mut Report) -> Option<WebEntrance> {
     let what = match &decisions.entrance {
         Some(Entrance::None) => return None,
+        Some(Entrance::Service(..)) if all.iter().any(|it| it.kind() == "Ingress" && it.name() == INGRESS) => {
+            let what =
+                format!("FMP creates Ingress/{INGRESS} for `--entrance`, and the manifests have one of this name.");
+            report.ask(what, ["--entrance none".to_owned(), "--skip PATH".to_owned()]);
+            return None;
+        }
+        // With `external`, the entrance would lead to a database server.
+        Some(Entrance::Service(service, _)) if decisions.databases.iter().any(|it| it.service == *service) => {
+            format!("`--entrance` and `--database` name the same Service {service}.")
+        }
         Some(Entrance::Service(service, port)) => {
             if all.iter().any(|object| object.name() == service && service_ports(object).contains(port)) {
                 return Some(WebEntrance { service: service.clone(), port: *port });
@@ -120,60 +149,4 @@ fn entrance(all: &[Object], others: &[Object], decisions: &Decisions, report: &m
     });
     report.ask(what, answers.chain(["--entrance none".to_owned()]));
     None
-}
-
-/// The Secrets that FMP creates. `shipped` are those in the manifests, whose values are never packed.
-fn secrets(needs: &Needs, shipped: &SecretKeys, decisions: &Decisions, report: &mut Report) -> SecretKeys {
-    let (mut random, mut decided, unused) = (SecretKeys::new(), BTreeSet::new(), SecretUse::default());
-    // FMP makes these two from files that `cluster.toml` names.
-    decided.extend([LICENCE_SECRET, TLS_SECRET]);
-    let names = decisions.secrets.iter().map(|secret| &secret.name).chain(&decisions.own_secrets);
-    for name in names.filter(|name| !decided.insert(name.as_str())) {
-        report.ask(format!("There are two decisions about the Secret {name}, or `cluster.toml` provides it."), []);
-    }
-    for RandomSecret { name, keys } in &decisions.secrets {
-        let used = needs.secrets.get(name).unwrap_or(&unused);
-        let stated = used.keys.iter().chain(shipped.get(name).into_iter().flatten());
-        let all: BTreeSet<String> = stated.chain(keys).cloned().collect();
-        if all.is_empty() || used.is_taken_whole && keys.is_empty() && !shipped.contains_key(name) {
-            let what = format!("Which keys has the Secret {name}? The manifests don't name all of them.");
-            report.ask(what, [format!("--secret {name}:KEY,KEY")]);
-        } else if let Some(key) = all.iter().find(|key| !is_key_of_secret(key)) {
-            let what =
-                format!("FMP can't create the key `{key}` of the Secret {name}. It takes letters, 0-9, `-` and `_`.");
-            report.ask(what, [format!("--own-secret {name}")]);
-        }
-        random.insert(name.clone(), all);
-    }
-    let required = needs.secrets.iter().filter(|(_, used)| !used.users.is_empty()).map(|(name, _)| name);
-    let open: BTreeSet<&String> =
-        required.chain(shipped.keys()).filter(|name| !decided.contains(name.as_str())).collect();
-    for name in open {
-        ask_for_secret(name, needs.secrets.get(name).unwrap_or(&unused), shipped.get(name), report);
-    }
-    for (name, file) in [(LICENCE_SECRET, "licence"), (TLS_SECRET, "tls")] {
-        if needs.secrets.contains_key(name) || shipped.contains_key(name) {
-            report.notes.push(format!("the Secret {name} needs `{file}` under [platform] in cluster.toml"));
-        }
-    }
-    if !decisions.own_secrets.is_empty() {
-        report.notes.push(format!("FMP does not create these Secrets: {}", listed(&decisions.own_secrets)));
-    }
-    random
-}
-
-fn ask_for_secret(name: &str, used: &SecretUse, shipped: Option<&BTreeSet<String>>, report: &mut Report) {
-    let mut sentences = vec![format!("Does FMP fill the Secret {name} with random values, or do you create it?")];
-    if !used.users.is_empty() {
-        sentences.push(format!("It is used by {}.", listed(&used.users)));
-    }
-    let keys: BTreeSet<&String> = used.keys.iter().chain(shipped.into_iter().flatten()).collect();
-    if !keys.is_empty() {
-        sentences.push(format!("Its keys: {}.", listed(keys)));
-    }
-    if shipped.is_some() {
-        sentences.push("Its values in the manifests are not packed.".to_owned());
-    }
-    let (name, keys) = (argument(name), if used.is_taken_whole && shipped.is_none() { ":KEY,KEY" } else { "" });
-    report.ask(sentences.join(" "), [format!("--secret {name}{keys}"), format!("--own-secret {name}")]);
 }

@@ -19,6 +19,8 @@ pub(super) struct Needs {
     pub(super) never_pulled: BTreeSet<String>,
     /// The Secrets that pods use, by name.
     pub(super) secrets: BTreeMap<String, SecretUse>,
+    /// The Secrets for registries and for TLS, each with the objects that name it. Random values don't suit them.
+    pub(super) credentials: BTreeMap<String, BTreeSet<String>>,
 }
 
 /// How pods use a Secret.
@@ -38,9 +40,11 @@ impl Needs {
         for object in objects.iter().filter(|object| object.kind() != CRD) {
             let (tree, user) = (object.tree(), short_name(object));
             each_map(&tree, &mut |map| needs.add_pod(map, &user));
-            if manifest::is_foreign(object.kind()) {
-                // Operators create the pods. Their objects name the image outside of any container.
-                each_map(tree.get("spec").unwrap_or(&Tree::Null), &mut |map| _ = needs.add_image(map, &user));
+            for image in manifest::images_for_operator(object.kind(), &tree) {
+                needs.add_image(image, &user);
+            }
+            if let Some(spec) = tree.get("spec").filter(|_| object.kind() == "Ingress") {
+                needs.add_credentials(items(spec, "tls"), "secretName", &user);
             }
         }
         needs
@@ -49,8 +53,10 @@ impl Needs {
     /// Adds what `pod` needs, if it is the specification of a pod.
     fn add_pod(&mut self, pod: &Tree, user: &str) {
         let containers: Vec<&Tree> = items(pod, "containers").iter().chain(items(pod, "initContainers")).collect();
+        self.add_credentials(items(pod, "imagePullSecrets"), "name", user);
         for container in &containers {
-            if let Some(image) = self.add_image(container, user) {
+            if let Some(name) = text(container, "image").filter(|name| !name.is_empty()) {
+                let image = self.add_image(name, user);
                 match text(container, "imagePullPolicy") {
                     Some("Never") => _ = self.never_pulled.insert(image),
                     Some("Always") => _ = self.always_pulled.insert(image),
@@ -69,11 +75,17 @@ impl Needs {
         }
     }
 
-    /// Adds the image that `map` names, and returns its full reference.
-    fn add_image(&mut self, map: &Tree, user: &str) -> Option<String> {
-        let image = full_reference(text(map, "image").filter(|name| !name.is_empty())?);
+    /// Adds an image, and returns its full reference.
+    fn add_image(&mut self, name: &str, user: &str) -> String {
+        let image = full_reference(name);
         self.images.entry(image.clone()).or_default().insert(user.to_owned());
-        Some(image)
+        image
+    }
+
+    fn add_credentials(&mut self, references: &[Tree], key: &str, user: &str) {
+        for name in references.iter().filter_map(|reference| text(reference, key)) {
+            self.credentials.entry(name.to_owned()).or_default().insert(user.to_owned());
+        }
     }
 
     fn add_secret(&mut self, reference: &Tree, user: &str) {

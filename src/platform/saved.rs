@@ -32,6 +32,9 @@ const MAX_NESTED_INDEXES: usize = 3;
 /// The annotations that may have the name of an image. Docker writes only the tag into the second one.
 const NAME_ANNOTATIONS: [&str; 2] = ["io.containerd.image.name", "org.opencontainers.image.ref.name"];
 
+/// The size of a header in a tar archive. Each file is filled up to a multiple of it.
+const BLOCK: u64 = 512;
+
 const GZIP: &[u8] = b"\x1f\x8b";
 const ZSTD: &[u8] = b"\x28\xb5\x2f\xfd";
 
@@ -42,7 +45,7 @@ pub(super) enum Flaw {
     Unreadable(#[from] io::Error),
     #[error("is compressed with {0}. Decompress it first")]
     Compressed(&'static str),
-    #[error("is incomplete: it ends in the middle of a file. Copy it again")]
+    #[error("is incomplete: its end is missing. Copy it again")]
     CutOff,
     #[error("is incomplete: it lacks {0}. Save the image again")]
     Lacks(String),
@@ -171,8 +174,13 @@ impl Saved {
     pub(super) fn from_file(path: &Path, scratch: &Path) -> Result<Option<Self>, Flaw> {
         let whole = Part::whole(path)?;
         let decompressed = |mut from: Box<dyn Read>| {
+            let mut header = Vec::new();
+            from.by_ref().take(BLOCK).read_to_end(&mut header)?;
+            if !is_tar(&header) {
+                return Ok(None);
+            }
             let (mut file, path) = tempfile::NamedTempFile::new_in(scratch)?.keep().map_err(|failed| failed.error)?;
-            io::copy(&mut from, &mut file)?;
+            io::copy(&mut header.chain(from), &mut file)?;
             Self::from_tar(&Part::whole(&path)?)
         };
         match whole.beginning(6)?.as_slice() {
@@ -187,15 +195,15 @@ impl Saved {
     }
 
     fn from_tar(whole: &Part) -> Result<Option<Self>, Flaw> {
-        if whole.beginning(262)?.get(257..) != Some(b"ustar") {
+        if !is_tar(&whole.beginning(BLOCK)?) {
             return Ok(None);
         }
-        let (mut parts, mut links) = (BTreeMap::new(), Vec::new());
+        let (mut parts, mut links, mut end) = (BTreeMap::new(), Vec::new(), 0);
         for entry in tar::Archive::new(File::open(&whole.file)?).entries_with_seek()? {
             let entry = entry.map_err(|_| Flaw::CutOff)?;
             let (name, offset, size) = (path_without_dots(&entry.path()?), entry.raw_file_position(), entry.size());
+            end = offset.saturating_add(size);
             match (entry.header().entry_type(), entry.link_name()?) {
-                _ if offset.saturating_add(size) > whole.size => return Err(Flaw::CutOff),
                 (EntryType::Regular, _) => _ = parts.insert(name, Part { offset, size, ..whole.clone() }),
                 // `docker save` writes a layer once, and links to it.
                 (EntryType::Symlink, Some(target)) => {
@@ -205,12 +213,20 @@ impl Saved {
                 _ => {}
             }
         }
+        // A whole archive has empty blocks after its last file.
+        if whole.size.saturating_sub(end) < BLOCK {
+            return Err(Flaw::CutOff);
+        }
         for (target, name) in links {
             if let Some(part) = parts.get(&target).cloned() {
                 parts.insert(name, part);
             }
         }
         Ok(Some(Self(parts)))
+    }
+
+    pub(super) fn paths(&self) -> impl Iterator<Item = &PathBuf> {
+        self.0.keys()
     }
 
     /// All images. There are none if the files are something else. `source` is the path for messages.
@@ -276,6 +292,10 @@ impl Saved {
         let part = part.ok_or_else(|| Flaw::Lacks(format!("the blob {}", digest.short())))?;
         Ok(Part { digest: Some(digest), ..part.clone() })
     }
+}
+
+fn is_tar(header: &[u8]) -> bool {
+    header.get(257..262) == Some(b"ustar")
 }
 
 fn image(source: &str, names: BTreeSet<String>, config: Part, mut layers: Vec<Part>) -> Result<Image, Flaw> {

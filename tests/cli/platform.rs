@@ -199,6 +199,7 @@ fn decisions_that_contradict_the_manifests_are_refused() {
         ("service=redis,", "service=redis-nodes,", "has the ports 6379, 26379"),
         ("service=redis,", "service=cache,", "no Service cache"),
         ("--database=redis:", "--database=cache:", "No StatefulSet is called cache"),
+        ("service=redis,", "service=web,", "name the same Service web"),
         ("web:80", "web:8080", "no Service has this name and TCP port"),
         ("--secret=redis:password", "--secret=redis", "Which keys has the Secret redis?"),
         ("--secret=redis:password", "--secret=redis:a.b", "can't create the key `a.b`"),
@@ -229,6 +230,8 @@ fn the_packed_test_platform_equals_its_description_and_is_installed() {
     let own: BTreeSet<String> =
         platform(&packed).archive.databases["postgres"].objects.iter().map(Object::kind).map(Into::into).collect();
     assert_eq!(own, ["PodDisruptionBudget", "Service", "StatefulSet"].map(String::from).into());
+
+    assert!(platform(&packed).archive.databases["redis"].objects.iter().any(|object| object.name() == "redis-0"));
 
     assert!(!run(&packed, "apply --yes", 0).contains("warning"));
     run(&packed, "plan", 0);
@@ -285,6 +288,82 @@ fn files_that_are_no_manifests_are_named_and_can_be_skipped() {
     says(&pack(&folder, &format!("{flags} --skip chart/"), 0), &["no image: README.md"]);
 }
 
+#[test]
+fn hooks_for_tests_and_deletions_are_not_packed() {
+    let hook = |name, events| {
+        pod(WEB, "").replace(
+            "name: web, namespace",
+            &format!("name: {name}, annotations: {{helm.sh/hook: '{events}'}}, namespace"),
+        )
+    };
+    let hooks = [("a", "pre-delete"), ("b", "test"), ("c", "post-rollback"), ("d", "pre-install, pre-delete")];
+    let folder = vendor(&["docker.tar"], &hooks.map(|(name, events)| hook(name, events)).concat());
+    says(&pack(&folder, VERSION, 0), &["delete or roll back: Pod a, Pod b, Pod c"]);
+    assert_eq!(platform(&folder).archive.objects.iter().map(Object::name).collect::<Vec<_>>(), ["d"]);
+}
+
+#[test]
+fn the_image_of_an_operators_database_is_needed_and_reaches_the_nodes() {
+    for key in ["image", "imageName", "dockerImage"] {
+        let database = format!(
+            "{{apiVersion: acid.zalan.do/v1, kind: postgresql, metadata: {{name: db, namespace: shop}}, \
+             spec: {{numberOfInstances: 3, {key}: '{WEB}', logoImage: 'https://example.org/a:b'}}}}"
+        );
+        says(&pack(&vendor(&[], &database), VERSION, 3), &[&format!("No file has the image {WEB}"), "Copies: 3."]);
+        let folder = vendor(&["docker.tar"], &database.replace("kind: postgresql", "kind: Postgres"));
+        pack(&folder, &format!("{VERSION} --no-database db"), 0);
+        cluster(&folder, COMPONENTS);
+        says(&run(&folder, "plan", 2), &[&format!("image/{WEB}")]);
+    }
+}
+
+#[test]
+fn manifests_that_would_be_overlooked_are_named() {
+    let folder = vendor(&["docker.tar", "skopeo-oci-tag"], &pod(WEB, ""));
+    let make = "cd vendor; tar czf more.tgz all.yaml; gzip <all.yaml >one.yaml.gz; cp all.yaml skopeo-oci-tag; \
+                head -c 512 more.tgz | gzip >notes.gz; touch a b c d; head -c 2048 docker.tar >cut.tar; mkdir ../.fmp-pack-x";
+    assert!(Command::new("sh").args(["-ec", make]).current_dir(folder.path.path()).status().unwrap().success());
+    let said = run(&folder, &format!("platform pack vendor {VERSION}"), 3);
+    says(
+        &said,
+        &["more.tgz contains all.yaml", "one.yaml.gz is a compressed manifest", "skopeo-oci-tag contains all.yaml"],
+    );
+    says(&said, &["no image: a, b, c, d, notes.gz", "cut.tar is incomplete", "delete ./.fmp-pack-x"]);
+}
+
+#[test]
+fn an_earlier_archive_in_the_folder_and_a_path_from_the_root_are_left_out() {
+    let folder = vendor(&["docker.tar"], &pod(WEB, ""));
+    run(&folder, &format!("platform pack vendor {VERSION} --out vendor/earlier"), 0);
+    fs::write(folder.file("vendor/values.yaml"), "replicas: 2\n").unwrap();
+    let skipped = folder.file("vendor/values.yaml").canonicalize().unwrap();
+    says(&pack(&folder, &format!("{VERSION} --skip {}", skipped.display()), 0), &["packed archive: earlier"]);
+}
+
+#[test]
+fn manifests_that_could_not_work_are_named() {
+    let licence = "env: [{name: A, valueFrom: {secretKeyRef: {name: fmp-licence, key: fmp.prm}}}]";
+    let ingress = "---\n{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: fmp, namespace: shop}, \
+                   spec: {tls: [{secretName: web-tls}]}}\n";
+    let secret = "---\n{apiVersion: v1, kind: Secret, metadata: {name: db, namespace: other}, stringData: {a: b}}\n";
+    let pulled = pod("shop/web:${TAG}", licence).replace("spec: {", "spec: {imagePullSecrets: [{name: regcred}], ");
+    let said = pack(&vendor(&[], &(pulled + ingress + secret)), &format!("{VERSION} --entrance web:80"), 3);
+    says(
+        &said,
+        &["the key fmp.prm of the Secret fmp-licence", "${TAG} is not the name of an image", "FMP creates Ingress/fmp"],
+    );
+    says(&said, &["Secret regcred for a registry", "Secret web-tls for a registry or for TLS", "named: other, shop"]);
+}
+
+#[test]
+fn a_mistake_in_a_file_shows_none_of_its_passwords() {
+    let secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: db}\nstringData:\n  password: hunter2\n user: a\n";
+    for text in [secret, "adminPassword: hunter2\n"] {
+        let said = pack(&vendor(&[], text), VERSION, 1);
+        assert!(said.contains("vendor/all.yaml:") && !said.contains("hunter2"), "{said}");
+    }
+}
+
 /// Installs a packed platform. Checks that `warning` is printed before anything else, and that `fmp check` has it too.
 #[track_caller]
 fn is_named_before_the_first_step(folder: &Folder, components: &str, warning: &str) {
@@ -335,7 +414,7 @@ fn an_image_file_that_was_lost_after_packing_stops_the_bundle() {
 #[test]
 fn a_platform_that_is_too_old_is_refused_before_the_first_step() {
     let folder = vendor(&["docker.tar"], &pod(WEB, ""));
-    pack(&folder, "--platform-version 23.06", 0);
+    says(&pack(&folder, "--platform-version 23.06", 0), &["version 23.06 is too old"]);
     cluster(&folder, COMPONENTS);
     says(&run(&folder, "apply --yes", 1), &["the archive has version 23.06 of the platform, and FMP installs 23.12"]);
     says(&all_output(&folder.fmp(&["status"])), &["not installed yet"]);

@@ -19,6 +19,9 @@ use crate::{Digest, resource::Object, tree::Tree};
 /// Helm's annotation with the events at which a hook runs.
 const HELM_HOOK: &str = "helm.sh/hook";
 
+/// The events of hooks that belong to an installation or an upgrade.
+const INSTALL_EVENTS: [&str; 4] = ["pre-install", "pre-upgrade", "post-install", "post-upgrade"];
+
 /// The annotation of a hook with the digest of all objects of its chart. So each change of the chart changes the hook.
 const CHART_DIGEST: &str = "fmp.io/chart-digest";
 
@@ -96,32 +99,48 @@ pub fn parse(release: &Release, folder: &str, outputs: [&str; 2]) -> Result<Fold
 /// The keys of Secrets, by the name of each Secret.
 pub type SecretKeys = BTreeMap<String, BTreeSet<String>>;
 
+/// The content of files that the user did not write.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Shipped {
+    /// The objects to install, sorted by key. None of them is a Secret.
+    pub objects: Vec<Object>,
+    /// The keys of the Secrets. Their values are left out.
+    pub secrets: SecretKeys,
+    /// The namespaces that the Secrets name.
+    pub namespaces_of_secrets: BTreeSet<String>,
+    /// The hooks that Helm runs only for a test, a deletion or a rollback, each as `KIND NAME`. They are left out.
+    pub other_hooks: Vec<String>,
+}
+
 /// Reads manifests as `kubectl apply --namespace NAMESPACE` does. This suits files that the user did not write and can't correct.
 ///
-/// Secrets are left out. Their keys are returned beside the objects, by the name of each Secret.
-///
 /// # Errors
-/// All mistakes in the objects.
-pub fn parse_in_namespace(files: &[ManifestFile], namespace: &str) -> Result<(Folder, SecretKeys), BadManifests> {
+/// All mistakes in the objects. They show no lines of the files, because these may contain Secrets.
+pub fn parse_in_namespace(files: &[ManifestFile], namespace: &str) -> Result<Shipped, BadManifests> {
     let release = Release { name: String::new(), namespace: namespace.to_owned() };
     let mut collector = Collector::new(Dialect::Rendered);
     let documents = collector.read_all(files);
     let scopes: Vec<(String, bool)> =
         documents.iter().filter_map(|(_, document)| defined_scope(&document.tree)).collect();
-    let mut secrets = SecretKeys::new();
+    let mut shipped = Shipped::default();
     for (file, mut document) in documents {
         let tree = &mut document.tree;
         let text = |keys: &[&str]| tree.at(keys.iter().copied()).and_then(Tree::text).unwrap_or_default();
-        if (text(&["apiVersion"]), text(&["kind"])) == ("v1", SECRET) {
+        if !events(tree).is_empty() && !events(tree).iter().any(|event| INSTALL_EVENTS.contains(event)) {
+            shipped.other_hooks.push(subject(tree));
+        } else if (text(&["apiVersion"]), text(&["kind"])) == ("v1", SECRET) {
             let keys = ["data", "stringData"].into_iter().filter_map(|field| tree.get(field)?.map());
-            let known = secrets.entry(text(&["metadata", "name"]).to_owned()).or_default();
+            let known = shipped.secrets.entry(text(&["metadata", "name"]).to_owned()).or_default();
             known.extend(keys.flat_map(BTreeMap::keys).cloned());
+            let named = Some(text(&["metadata", "namespace"])).filter(|name| !name.is_empty());
+            shipped.namespaces_of_secrets.extend(named.map(str::to_owned));
         } else {
             set_namespace(&release, &scopes, tree);
             collector.add(file, document);
         }
     }
-    Ok((collector.finish()?, secrets))
+    Ok(Shipped { objects: collector.finish().map_err(BadManifests::without_excerpts)?.objects, ..shipped })
 }
 
 /// Splits Helm's output into one file for each template.
@@ -196,7 +215,7 @@ fn adapt_hook(release: &Release, digest: Digest, Document { tree, place, .. }: &
     let kind = tree.get("kind").and_then(Tree::text).unwrap_or_default();
     // To FMP a rollback is an upgrade to an earlier chart.
     let own: Vec<&str> = all.iter().copied().filter(|event| !event.ends_with("-rollback")).collect();
-    let is_known = |event: &&str| ["pre-install", "pre-upgrade", "post-install", "post-upgrade"].contains(event);
+    let is_known = |event: &&str| INSTALL_EVENTS.contains(event);
     let before = own.iter().filter(|event| event.starts_with("pre-")).count();
     let why = match kind {
         _ if all.is_empty() => return Ok(()),

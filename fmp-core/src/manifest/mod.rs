@@ -5,6 +5,7 @@
 
 pub mod chart;
 mod collect;
+mod images;
 pub mod jobs;
 mod kind;
 pub(crate) mod layout;
@@ -20,6 +21,7 @@ mod yaml;
 
 use std::{collections::BTreeMap, fmt, ops::Range, sync::Arc};
 
+pub use images::images_for_operator;
 pub use kind::{
     CRD, ENDPOINTS, Place, SECRET, SLICE, is_foreign, is_of_component, is_workload, list_path, own, place, word,
 };
@@ -199,6 +201,16 @@ impl BadManifests {
     /// All problems, in the order of the files and of the places in them.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = &BadManifest> {
         self.list.iter()
+    }
+
+    /// Names the file and the line of each problem instead of showing the lines, which may contain secrets.
+    fn without_excerpts(mut self) -> Self {
+        for BadManifest { source, fault, is_line_shown } in &mut self.list {
+            let line = source.inner().bytes().take(fault.place.start).filter(|byte| *byte == b'\n').count() + 1;
+            fault.message = format!("{}:{line}: {}", source.name(), fault.message);
+            *is_line_shown = false;
+        }
+        self
     }
 }
 

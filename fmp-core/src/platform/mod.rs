@@ -16,7 +16,10 @@ mod tests;
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
 pub use decode::{ArchiveError, images, is_key_of_secret};
-pub use objects::{CONTENT_END, FILE, INSTALLATION, LICENCE_SECRET, RANDOM, TLS_SECRET, is_installation};
+pub use objects::{
+    CONTENT_END, FILE, INGRESS, INSTALLATION, LICENCE_KEY, LICENCE_SECRET, RANDOM, TLS_KEYS, TLS_SECRET,
+    is_installation,
+};
 pub use sums::Sums;
 
 use crate::{Digest, bundle::ArtifactName, manifest::ManifestFile, resource::Object};
@@ -26,6 +29,14 @@ pub const DESCRIPTION: &str = "platform.toml";
 
 /// The name of the file with the digests of all other files, in the form that `sha256sum` prints.
 pub const SUMS: &str = "SHA256SUMS";
+
+/// Whether `version` of the platform is older than `least`. A version without any number can't be compared, and is not older.
+pub fn is_older(version: &str, least: &str) -> bool {
+    let numbers = |version: &str| -> Vec<u32> {
+        version.split(|c: char| !c.is_ascii_digit()).filter_map(|part| part.parse().ok()).collect()
+    };
+    !numbers(version).is_empty() && numbers(version) < numbers(least)
+}
 
 /// Those files of an archive that FMP reads together with `cluster.toml`. Images are not among them.
 #[derive(Debug, Clone)]

@@ -28,7 +28,13 @@ pub const TLS_SECRET: &str = "fmp-tls";
 pub const LICENCE_SECRET: &str = "fmp-licence";
 
 /// The key under which the Secret contains the licence.
-const LICENCE_KEY: &str = "licence.prm";
+pub const LICENCE_KEY: &str = "licence.prm";
+
+/// The keys under which the Secret contains the domain's certificate and its key.
+pub const TLS_KEYS: [&str; 2] = ["tls.crt", "tls.key"];
+
+/// The name of the Ingress that leads to the platform's entrance.
+pub const INGRESS: &str = "fmp";
 
 /// All objects of the platform, sorted by key.
 pub(super) fn all(platform: &Platform) -> Vec<Object> {
@@ -55,7 +61,7 @@ fn objects_added_by_fmp(platform: &Platform) -> Vec<Object> {
         platform.licence.iter().map(|file| file_secret(space, LICENCE_SECRET, "Opaque", [(LICENCE_KEY, file)])),
     );
     objects.extend(platform.tls.iter().map(|tls| {
-        file_secret(space, TLS_SECRET, "kubernetes.io/tls", [("tls.crt", &tls.certificate), ("tls.key", &tls.key)])
+        file_secret(space, TLS_SECRET, "kubernetes.io/tls", [(TLS_KEYS[0], &tls.certificate), (TLS_KEYS[1], &tls.key)])
     }));
     objects.extend(ingress(platform));
     for (name, server) in &platform.external {
@@ -139,7 +145,7 @@ fn ingress(platform: &Platform) -> Option<Object> {
         spec.insert("tls".to_owned(), Tree::List(vec![tls]));
     }
     let space = &platform.archive.namespace;
-    Some(object("networking.k8s.io/v1", "Ingress", space, "fmp", [("spec", Tree::Map(spec))]))
+    Some(object("networking.k8s.io/v1", "Ingress", space, INGRESS, [("spec", Tree::Map(spec))]))
 }
 
 /// The label of an `EndpointSlice` with the name of its Service. [`MANAGED_BY_LABEL`] is the label with the program

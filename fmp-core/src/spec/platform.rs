@@ -269,13 +269,8 @@ pub(super) fn resolve(
 
 /// Reports an archive with a version of the platform that the profile does not allow.
 fn check_version(sink: &Sink, path: &Spanned<String>, archive: &Archive, profile: &Profile) {
-    let numbers = |version: &str| -> Vec<u32> {
-        version.split(|c: char| !c.is_ascii_digit()).filter_map(|part| part.parse().ok()).collect()
-    };
     let Some(least) = &profile.platform else { return };
-    // A version without any number can't be compared.
-    let found = numbers(&archive.version);
-    if !found.is_empty() && found < numbers(least) {
+    if crate::platform::is_older(&archive.version, least) {
         let message =
             format!("the archive has version {} of the platform, and FMP installs {least} and later", archive.version);
         let problem = Problem::new(Code::BadPlatform, message, path.span(), "too old");

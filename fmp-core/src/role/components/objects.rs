@@ -76,8 +76,9 @@ pub(super) struct Pods {
 /// The images that the pods of `object` need, and where these pods may run. Pod templates are found at any depth of the
 /// object, so the function also works for objects of kinds that Kubernetes itself does not have.
 pub(super) fn pods(object: &Object) -> Pods {
-    let mut pods = Pods::default();
-    collect(&object.tree(), &mut pods);
+    let (mut pods, tree) = (Pods::default(), object.tree());
+    collect(&tree, &mut pods);
+    pods.images.extend(manifest::images_for_operator(object.kind(), &tree).into_iter().map(str::to_owned));
     pods
 }
 
