@@ -18,7 +18,9 @@ pub(super) fn draw(picture: &Picture) -> String {
             _ = writeln!(out, "  {from} --> {role}_entrance[{}]", label(&[kind, place]));
             from = format!("{role}_entrance");
         }
-        _ = writeln!(out, "  subgraph {role}_nodes[\"{role} nodes\"]");
+        let title =
+            if role == Role::Main || picture.has_works { format!("{role} nodes") } else { "applications".to_owned() };
+        _ = writeln!(out, "  subgraph {role}_nodes[\"{title}\"]");
         for (at, machine) in way.machines.iter().enumerate() {
             _ = writeln!(out, "    {role}_{at}[{}]", label_of(machine));
         }
@@ -29,11 +31,11 @@ pub(super) fn draw(picture: &Picture) -> String {
         let all = (0..way.machines.len()).map(|at| format!("{role}_{at}")).collect::<Vec<_>>().join(" & ");
         _ = writeln!(out, "  {from} --> {all}{}", if role == Role::Main { " --> etcd" } else { "" });
     }
-    if let [main, work] = picture.ways.as_slice() {
-        _ = writeln!(out, "  {}_nodes -. kubelets .-> {}_nodes", work.role, main.role);
+    if picture.has_works {
+        out.push_str("  work_nodes -. kubelets .-> main_nodes\n");
     }
-    if let (Some(storage), Some(way)) = (&picture.storage, picture.ways.last()) {
-        _ = writeln!(out, "  {}_nodes -. images .-> storage[{}]", way.role, label_of(storage));
+    if let Some(storage) = &picture.storage {
+        _ = writeln!(out, "  storage[{}] -. images .-> work_nodes", label_of(storage));
     }
     out
 }

@@ -24,8 +24,10 @@ pub fn mermaid(spec: &Spec) -> String {
 /// What both formats show.
 struct Picture {
     title: String,
-    /// The way to the API, and the way to the applications if there are work nodes.
-    ways: Vec<Way>,
+    /// The way to the API, and the way to the applications.
+    ways: [Way; 2],
+    /// Whether there are work nodes. Otherwise the main nodes run the applications.
+    has_works: bool,
     /// What joins the members of etcd.
     etcd: String,
     /// The machine that stores images.
@@ -54,20 +56,21 @@ impl Picture {
             Ingress::Traefik => vec!["Traefik", "pods"],
             Ingress::None => vec!["kube-proxy", "pods"],
         };
+        let mut works = machines(spec, Role::Work, &apps);
+        let has_works = !works.is_empty();
+        if !has_works {
+            works.push(Machine { name: "the same".to_owned(), address: "main nodes".to_owned(), parts: apps });
+        }
+        let mains = machines(spec, Role::Main, &["apiserver", "etcd"]);
         let ways = [
-            (Role::Main, "kubectl", api_entrance(spec), vec!["apiserver", "etcd"]),
-            (Role::Work, "users", apps_entrance(spec), apps),
+            Way { role: Role::Main, client: "kubectl", entrance: api_entrance(spec), machines: mains },
+            Way { role: Role::Work, client: "users", entrance: apps_entrance(spec), machines: works },
         ];
-        let way = |(role, client, entrance, parts): (_, _, _, Vec<_>)| Way {
-            role,
-            client,
-            entrance,
-            machines: machines(spec, role, &parts),
-        };
         let mains = spec.mains().count();
         Self {
             title: format!("Cluster {}, Kubernetes {}", spec.name, spec.kubernetes),
-            ways: ways.into_iter().map(way).filter(|way| !way.machines.is_empty()).collect(),
+            ways,
+            has_works,
             etcd: if mains == 1 {
                 "one member".to_owned()
             } else {
@@ -126,6 +129,17 @@ mod tests {
     use fmp_core::{profile::Profiles, spec};
 
     use super::*;
+
+    #[test]
+    fn without_work_nodes_users_reach_the_main_nodes() {
+        let text = include_str!("../../fixtures/local-7/cluster.toml");
+        let mut spec = spec::parse("cluster.toml", text, &Profiles::shipped()).unwrap();
+        spec.nodes.retain(|_, node| node.role == Role::Main);
+        for drawn in [svg(&spec), mermaid(&spec)] {
+            assert!(drawn.contains("users") && drawn.contains("the same"), "{drawn}");
+            assert!(!drawn.contains("kubelet") && !drawn.contains("work nodes"), "{drawn}");
+        }
+    }
 
     #[test]
     fn a_name_stays_text() {

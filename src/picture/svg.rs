@@ -47,7 +47,9 @@ pub(super) fn draw(picture: &Picture) -> String {
         spans.push((left, left + width));
         left += width + WAY_GAP;
     }
-    if let [(_, mains_end), (works_begin, works_end)] = spans[..] {
+    if let [(_, mains_end), (works_begin, works_end)] = spans[..]
+        && picture.has_works
+    {
         let y = PART_Y + PART_HEIGHT / 2;
         canvas.arrow((works_begin - 4, y), (mains_end + 4, y), GREY);
         canvas.text((works_begin.midpoint(works_end), BELOW_Y + 18), "every kubelet reaches all apiservers", GREY, "");
