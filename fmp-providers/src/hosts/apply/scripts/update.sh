@@ -29,6 +29,9 @@ is_outdated() {
     esac
 }
 
+# is_superseded FILE: whether a later version of this RPM is installed. dnf would go back to the version of a file.
+is_superseded() { LC_ALL=C rpm --upgrade --test --nodeps "$1" 2>&1 | grep -q 'which is newer than'; }
+
 # Sets $outdated to the packages that are outdated, as the package manager wants them written.
 find_outdated() {
     outdated=
@@ -62,8 +65,10 @@ while [ $# -gt 0 ]; do
     for package in $wanted; do
         [ "${package%%=*}" != "$1" ] || case "$outdated " in *" $1$joint${package#*=} "*) ;; *) rm "$folder/$1.$kind" ;; esac
     done
+    if [ "$manager" = rpm ] && [ -e "$folder/$1.rpm" ] && is_superseded "$folder/$1.rpm"; then rm "$folder/$1.rpm"; fi
     shift 3
 done
+if [ "$manager-$from" = rpm-bundle ] && [ -z "$(ls "$folder")" ]; then answer already-done; fi
 
 lock
 begin

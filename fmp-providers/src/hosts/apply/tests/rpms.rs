@@ -122,6 +122,7 @@ async fn a_host_without_a_repository_gets_packages_and_updates_from_the_bundle()
     }
 
     publish(&lab, "publish conntrack-tools 2 'Requires: libnew'; publish libnew 1; sign");
+    let earlier = files(&lock, &["conntrack-tools"]);
     let lock = build(&lab, &format!("{MANIFEST}as-of = \"later\"")).unwrap();
     for expected in [Applied::Done, Applied::AlreadyDone] {
         let versions = BTreeMap::from([("conntrack-tools".into(), "2-1.el9".into())]);
@@ -131,6 +132,10 @@ async fn a_host_without_a_repository_gets_packages_and_updates_from_the_bundle()
             expected
         );
     }
+    // Someone has updated the package since the plan was made.
+    let versions = BTreeMap::from([("conntrack-tools".into(), "1-1.el9".into())]);
+    let update = Action::UpdatePackages { manager: Manager::Rpm, versions, from: earlier };
+    assert_eq!(lab.apply(update).await.unwrap(), Applied::AlreadyDone);
     let installed = sh(&lab, "rpm --query --all --queryformat '%{NAME} %{VERSION}\\n' | sort").await;
     assert_eq!(installed, "conntrack-tools 2\nglibc 1\nlibnetfilter_conntrack 1\nlibnew 1\n");
 }
