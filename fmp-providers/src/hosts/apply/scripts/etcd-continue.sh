@@ -57,13 +57,14 @@ if [ "$(cat "$before/command" 2>/dev/null)" != "$command" ] || [ ! -d "$data/mem
         ".$etcdutl" snapshot restore "$data/member/snap/db" --skip-hash-check --data-dir="$restored" \
             --name="$member" --initial-cluster="$member=$peer_url" --initial-advertise-peer-urls="$peer_url" \
             --initial-cluster-token="$cluster-$epoch" --bump-revision=1000000000 --mark-compacted >&2 || exit 1
-        sync
+        # Only this file system, because a share that does not answer would hang.
+        sync -f "$restored"
         mkdir -m 700 "$before" && mv "$data/member" "$before/member" || exit 1
     fi
     # Written before the rename, so that a repetition does not replace the data in `before`.
     printf '%s\n' "$command" >"$before/command" || exit 1
     mv "$restored/member" "$data/member" && rmdir "$restored" || exit 1
-    sync
+    sync -f "$data"
 else
     begin
 fi
