@@ -25,6 +25,9 @@ pub const KERNEL_MODULE: &str = "nft_queue";
 /// The user name of the program in the API, and the name of its role and binding.
 pub const USER: &str = "fmp:network-policies";
 
+/// The keys of the role and the binding without which the program can't start.
+pub const RIGHTS: [&str; 2] = ["ClusterRole//fmp:network-policies", "ClusterRoleBinding//fmp:network-policies"];
+
 /// The first version of `fmp-host` that has the command `policies`.
 pub const HOST_PROGRAM_SINCE: u32 = 8;
 
@@ -34,6 +37,12 @@ const MAX_NAMED: usize = 3;
 /// Whether the kernel of a host can enforce network policies. The host must have been asked for [`KERNEL_MODULE`].
 pub fn can_enforce(host: &HostFacts) -> bool {
     host.modules.contains(KERNEL_MODULE)
+}
+
+/// Whether the object with this key has to stay as long as the program runs on any node. Without its rights the program would
+/// go on with old policies. Without FMP's own policies, those of the user could cut components off.
+pub fn is_needed_while_enforced(key: &str) -> bool {
+    RIGHTS.contains(&key) || key.starts_with("NetworkPolicy/")
 }
 
 /// The nodes that should enforce network policies and whose kernel can't. Nodes that did not answer are left out.

@@ -89,7 +89,7 @@ impl Cluster {
         let mut cluster = Self::default();
         for object in objects::of_cluster(common.spec, common.minor) {
             let is_for_flanneld = objects::RIGHTS_OF_FLANNELD.contains(&&*object.key);
-            let is_for_enforcers = objects::RIGHTS_OF_POLICY_READER.contains(&&*object.key);
+            let is_for_enforcers = crate::network_policies::RIGHTS.contains(&&*object.key);
             let added = cluster.add_object(builder, object);
             cluster.before_enforcement.extend(is_for_enforcers.then_some(added));
             if is_for_flanneld {

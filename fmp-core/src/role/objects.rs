@@ -32,10 +32,6 @@ const NODE_READERS: &str = "fmp:node-readers";
 pub(super) const RIGHTS_OF_FLANNELD: [&str; 3] =
     [paths::FLANNELD_RIGHTS[1], "ClusterRole//fmp:node-readers", "ClusterRoleBinding//fmp:node-readers"];
 
-/// The keys of the role and the binding without which kube-network-policies can't start.
-pub(super) const RIGHTS_OF_POLICY_READER: [&str; 2] =
-    ["ClusterRole//fmp:network-policies", "ClusterRoleBinding//fmp:network-policies"];
-
 /// The name of the role that allows health checks without a certificate, and of the role's binding.
 pub(super) const HEALTH_ROLE: &str = "fmp:health";
 

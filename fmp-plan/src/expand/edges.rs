@@ -10,6 +10,7 @@ use fmp_core::{
     NodeName,
     graph::{Desired, Handle},
     manifest::{is_workload, jobs::JOB_RECORD},
+    network_policies::is_needed_while_enforced,
     resource::{Authority, Resource},
     role::paths::{
         FLANNELD_RIGHTS,
@@ -278,11 +279,10 @@ fn delete_unused_rights(drafts: &mut Drafts) {
     put_after(drafts, deletes, |step| step.action.starts() == Some(FLANNELD));
 }
 
-/// Deletes network policies only after kube-network-policies has stopped for good. Otherwise the remaining policies of the user
-/// could cut FMP's components off meanwhile.
+/// Deletes network policies and the rights of kube-network-policies only after the program has stopped for good.
 fn delete_policies_last(drafts: &mut Drafts) {
     let deletes =
-        |step: &Step| matches!(&step.action, Action::DeleteObject { key, .. } if key.starts_with("NetworkPolicy/"));
+        |step: &Step| matches!(&step.action, Action::DeleteObject { key, .. } if is_needed_while_enforced(key));
     let stops = |step: &Step| matches!(&step.action, Action::StopUnits { units } if *units == [POLICIES.into()]);
     put_after(drafts, deletes, stops);
 }

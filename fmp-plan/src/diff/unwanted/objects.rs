@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use fmp_core::{
     NodeName,
     manifest::{CRD, SECRET, Unread, is_foreign, is_of_component, is_workload},
+    network_policies::{self, is_needed_while_enforced},
     observed::{Api, Fact, ObjectSeen},
     platform::INSTALLATION,
     resource::{Resource, ResourceId},
@@ -81,6 +82,7 @@ pub(super) fn unwanted_objects(
         going.entry(object).and_modify(|work| work.why.push(Reason::words(why)));
     }
     held.extend(rights_in_use(sides, flanneld, &mut going));
+    held.extend(policies_in_use(sides, &mut going));
     let held = held.into_iter().map(|(object, until)| (object, Delta::Blocked { until }));
     let all = held.chain(going.into_iter().map(|(object, work)| (object, work.into())));
     (all.map(|(object, delta)| Extra::new(None, &key::object(object), delta)).collect(), notes)
@@ -101,8 +103,7 @@ fn blocked_by_namespace<'a>(sides: Sides<'a>, deltas: &[Delta]) -> BTreeMap<&'a 
 /// would not start again. Returns each kept object with the condition to wait for. A flanneld may still use them if its change
 /// waits (`flanneld`), if its host does not answer, or if `cluster.toml` does not name its node.
 fn rights_in_use(sides: Sides<'_>, flanneld: Option<String>, going: &mut Deletions<'_>) -> Vec<(&'static str, String)> {
-    let is_silent = |name: &&NodeName| !matches!(sides.observed.hosts.get(*name), Some(Fact::Known(_) | Fact::Absent));
-    let silent = sides.spec.nodes.keys().find(is_silent).map(|name| format!("{name} answers"));
+    let silent = silent_node(sides).map(|name| format!("{name} answers"));
     let unnamed = || {
         let (name, _) = unnamed_nodes(sides.spec, sides.observed).next()?;
         Some(format!("Node {name} leaves, or cluster.toml names it again"))
@@ -111,6 +112,19 @@ fn rights_in_use(sides: Sides<'_>, flanneld: Option<String>, going: &mut Deletio
     let Some(until) = flanneld.or_else(of_host) else { return Vec::new() };
     let held = FLANNELD_RIGHTS.into_iter().filter(|object| going.remove(object).is_some());
     held.map(|object| (object, until.clone())).collect()
+}
+
+/// Removes the objects from `going` that kube-network-policies needs, if the enforcement ends while a node does not answer. The
+/// program may still run there. Returns each kept object with the condition to wait for.
+fn policies_in_use<'a>(sides: Sides<'_>, going: &mut Deletions<'a>) -> Vec<(&'a str, String)> {
+    let is_ending = network_policies::RIGHTS.iter().any(|object| going.contains_key(object));
+    let Some(name) = silent_node(sides).filter(|_| is_ending) else { return Vec::new() };
+    let held = going.extract_if(.., |object, _| is_needed_while_enforced(object));
+    held.map(|(object, _)| (object, format!("{name} answers: it may still enforce NetworkPolicies"))).collect()
+}
+
+fn silent_node(sides: Sides<'_>) -> Option<&NodeName> {
+    sides.spec.nodes.keys().find(|name| !matches!(sides.observed.hosts.get(*name), Some(Fact::Known(_) | Fact::Absent)))
 }
 
 /// Keeps an object if it contains an object that stays, and adds a note about it. FMP's record of a kind is kept without a note.
