@@ -10,7 +10,7 @@ use fmp::planner::doctor::Kind;
 const PAGE: &str = include_str!("../docs/DOCTOR.md");
 
 /// The files with tests of the doctor's problems.
-const TESTS: [&str; 8] = [
+const TESTS: [&str; 9] = [
     "fmp-plan/src/doctor/tests.rs",
     "fmp-plan/src/doctor/tests/backup.rs",
     "fmp-plan/src/doctor/tests/health.rs",
@@ -18,6 +18,7 @@ const TESTS: [&str; 8] = [
     "fmp-plan/src/doctor/tests/policies.rs",
     "fmp-plan/src/doctor/tests/renewal.rs",
     "fmp-plan/src/doctor/tests/settings.rs",
+    "fmp-plan/src/doctor/tests/share.rs",
     "tests/real/main.rs",
 ];
 

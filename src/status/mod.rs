@@ -169,7 +169,7 @@ pub struct NodeStatus {
 pub enum Enforcement {
     /// kube-network-policies runs and has read the policies.
     Enforced,
-    /// The program is not installed yet, is stopped, or has not read the policies.
+    /// The program is not installed yet, is stopped, has not read the policies, or has no rules in the kernel.
     NotRunning,
     /// The node's kernel can't enforce policies.
     Unsupported,
@@ -256,7 +256,7 @@ impl NodeStatus {
         self.answers != Some(false) && does_its_work && self.network_policies != Some(Enforcement::NotRunning)
     }
 
-    fn of_host(spec: &Spec, observed: &Observed, name: &NodeName, node: &Node) -> Self {
+    fn of_host(spec: &Spec, observed: &Observation, name: &NodeName, node: &Node) -> Self {
         let (answers, error) = match observed.hosts.get(name) {
             Some(Fact::Known(_)) => (Some(true), None),
             Some(Fact::Unknown(why)) => (Some(false), Some(why.clone())),
@@ -265,8 +265,9 @@ impl NodeStatus {
         let membership = if spec.nodes.contains_key(name) { Membership::Member } else { Membership::Leaving };
         let registry = observed.host(name).filter(|_| node.role == Role::Images).map(registry_state);
         let has_to_enforce = spec.enforces_policies && node.role.is_of_kubernetes() && membership == Membership::Member;
+        let has_rules = observed.details.enforces_policies.get(name).copied();
         Self {
-            network_policies: observed.host(name).filter(|_| has_to_enforce).map(enforcement),
+            network_policies: observed.host(name).filter(|_| has_to_enforce).map(|host| enforcement(host, has_rules)),
             role: Some(node.role),
             address: Some(node.address),
             answers,
@@ -354,7 +355,7 @@ fn api_servers(observed: &Observed) -> ApiServers {
 }
 
 /// All nodes of `cluster.toml`, and then those that only the API knows.
-fn nodes(spec: &Spec, observed: &Observed) -> Vec<NodeStatus> {
+fn nodes(spec: &Spec, observed: &Observation) -> Vec<NodeStatus> {
     let objects = observed.api.known().map(|Api { nodes, .. }| nodes);
     let listed = spec.everyone().map(|(name, node)| {
         let status = NodeStatus::of_host(spec, observed, name, node);
@@ -374,10 +375,11 @@ fn registry_state(host: &Host) -> String {
     unit.map_or("not-installed", |unit| &unit.active).to_owned()
 }
 
-fn enforcement(host: &Host) -> Enforcement {
+/// `has_rules` says whether the kernel has the program's rules, if that is known.
+fn enforcement(host: &Host, has_rules: Option<bool>) -> Enforcement {
     match host.units.get(POLICIES).and_then(Fact::known) {
         _ if !network_policies::can_enforce(&host.facts) => Enforcement::Unsupported,
-        Some(unit) if unit.active == "active" => Enforcement::Enforced,
+        Some(unit) if unit.active == "active" && has_rules != Some(false) => Enforcement::Enforced,
         Some(_) | None => Enforcement::NotRunning,
     }
 }

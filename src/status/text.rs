@@ -75,7 +75,7 @@ impl Status {
             let text = match state {
                 Enforcement::Enforced if nodes.len() == self.members().count() => "enforced on all nodes".to_owned(),
                 Enforcement::Enforced => format!("enforced on {} of {} nodes", nodes.len(), self.members().count()),
-                Enforcement::NotRunning => format!("kube-network-policies does not run on {}", nodes.join(", ")),
+                Enforcement::NotRunning => format!("kube-network-policies does not work on {}", nodes.join(", ")),
                 Enforcement::Unsupported => format!("not enforced, the kernel can't do it on {}", nodes.join(", ")),
             };
             (!nodes.is_empty()).then(|| Line::new(weight, &format!("policies: {text}")))

@@ -36,9 +36,12 @@ pub struct Details {
     /// What the API says about the user's manifests that differ from their objects, by the key of the object.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub dry_runs: BTreeMap<String, DryRun>,
-    /// Whether kube-network-policies has its rules in the kernel and reads their queue, on each node that was asked for its health.
+    /// Whether kube-network-policies has its rules in the kernel and reads their queue, on each node that has the program.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub enforces_policies: BTreeMap<NodeName, bool>,
+    /// Whether the server of the shared file system answers, on each node that has mounted it and was asked for its health.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub share_answers: BTreeMap<NodeName, bool>,
 }
 
 impl Details {
@@ -49,11 +52,12 @@ impl Details {
     /// Merges the details of two providers. A fact about which they disagree becomes unknown.
     #[must_use]
     pub fn merged(self, other: Self) -> Self {
-        let Self { etcd_versions, dry_runs, enforces_policies } = self;
+        let Self { etcd_versions, dry_runs, enforces_policies, share_answers } = self;
         Self {
             etcd_versions: without_conflicts(etcd_versions, other.etcd_versions),
             dry_runs: without_conflicts(dry_runs, other.dry_runs),
             enforces_policies: without_conflicts(enforces_policies, other.enforces_policies),
+            share_answers: without_conflicts(share_answers, other.share_answers),
         }
     }
 }

@@ -93,6 +93,20 @@ fn stopped_unit_problems(cluster: &Cluster<'_>, name: &NodeName, host: &Host) ->
     down.map(problem).collect()
 }
 
+/// Reports a share that is mounted and can't be used. Its unit stays active then.
+pub(super) fn silent_share(cluster: &Cluster<'_>, name: &NodeName) -> Option<Problem> {
+    let source = &cluster.spec.components.shared_volumes.as_ref()?.source;
+    (cluster.details.share_answers.get(name) == Some(&false)).then(|| Problem {
+        subject: name.to_string(),
+        kind: Kind::UnitDown,
+        severity: Severity::Error,
+        what: format!("the share {source} is mounted, and does not answer"),
+        evidence: vec!["`stat` of the share's id has failed, or took more than 5 s".to_owned()],
+        cause: "its server is down or can't be reached, or its export was made anew".to_owned(),
+        fix: Fix::Hand(format!("repair the server; after a new export, run `systemctl restart {SHARE}` on {name}")),
+    })
+}
+
 /// Whether `cluster.toml` still wants a unit on the node `name`. A unit that was stopped on purpose is not a problem.
 fn is_wanted(spec: &Spec, name: &NodeName, unit: &str) -> bool {
     let role = spec.nodes.get(name).map(|node| node.role);

@@ -248,6 +248,7 @@ fn find_problems(spec: &Spec, observed: &Observed, details: &Details, plan: &Pla
         node_problems.extend(node::problems(&cluster, name, &node_problems));
         problems.extend(node_problems);
         problems.extend(policies::of_node(&cluster, name));
+        problems.extend(host::silent_share(&cluster, name));
     }
     problems.extend(waiting::problems(&cluster, &problems));
     problems.sort_by(|a, b| b.severity.cmp(&a.severity).then_with(|| sort_key(a).cmp(&sort_key(b))));

@@ -2,7 +2,7 @@
 
 use fmp_core::{
     Finding, NodeName, Severity, check,
-    network_policies::{PROGRAM, can_enforce},
+    network_policies::{KERNEL_MODULE, PROGRAM, can_enforce},
     paths::unit::POLICIES,
 };
 
@@ -24,7 +24,10 @@ pub(super) fn of_node(cluster: &Cluster<'_>, name: &NodeName) -> Option<Problem>
     let host = cluster.observed.host(name).filter(|host| cluster.spec.enforces_policies && can_enforce(&host.facts))?;
     let unit = host.units.get(POLICIES)?.known().filter(|unit| !unit.is_down())?;
     let (cause, fix) = if unit.active == "active" {
-        ("its rules were deleted, for example by `nft flush ruleset`", format!("run `systemctl restart {POLICIES}`"))
+        (
+            "its rules were deleted, for example by `nft flush ruleset`, or the kernel may not load its module",
+            format!("run `modprobe {KERNEL_MODULE}` and `systemctl restart {POLICIES}`"),
+        )
     } else {
         ("it is starting, or can't read the policies from the API", format!("read `journalctl -u {POLICIES}`"))
     };

@@ -6,6 +6,7 @@ mod keys;
 mod policies;
 mod renewal;
 mod settings;
+mod share;
 
 use fmp_core::{
     KubeVersion, Severity, bundle,

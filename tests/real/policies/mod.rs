@@ -288,8 +288,8 @@ impl<'a> Site<'a> {
         assert!(!self.fmp(&["doctor"]).out.contains(enforces_nothing));
         self.lab.sh(VMS[0], "/opt/fmp/bin/*/fmp-host policies --remove");
         say(&self.fmp(&["doctor"]).says(&[enforces_nothing, "systemctl restart"]).out);
+        self.fmp(&["status"]).says(&["NOT healthy", "kube-network-policies does not work on vm-1"]);
         self.lab.sh(VMS[0], &format!("systemctl stop {UNIT}"));
-        self.fmp(&["status"]).says(&["NOT healthy", "kube-network-policies does not run on vm-1"]);
         self.fmp(&["apply", "--yes"]).exits(0);
         assert!(!self.peer("other-2").reaches(self.lab, &self.server));
     }

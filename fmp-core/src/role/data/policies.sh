@@ -10,11 +10,9 @@ is_supported() {
 case $1 in
     run)
         shift
-        if ! is_supported; then
-            # The program would try again every second. The unit stays active, so that the rest of the node is set up.
-            echo "the kernel has no module $module, so NetworkPolicies are not enforced on this node"
-            exec sleep infinity
-        fi
+        # The unit stays active meanwhile, so that the rest of the node is set up.
+        is_supported || echo "the kernel can't load the module $module, so NetworkPolicies are not enforced on this node"
+        until is_supported; do sleep 30; done
         # Without the first module the program can't mark a connection as accepted, and would drop the answers. It would load the
         # second one only after it has written its rules, which drop packets meanwhile.
         modprobe -qa nf_conntrack_netlink nfnetlink_queue 2>/dev/null

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Mounts the cluster's folder of a shared file system: `mount FOLDER TYPE SOURCE OPTIONS`. `watch` ends when it is no
-# longer mounted, `unmount` unmounts it, and `remove` also removes the mount point.
+# longer mounted, `unmount` unmounts it, and `remove` also removes the mount point. `state` says whether the server answers.
 #
 # While nothing is mounted, `volumes` is a plain file. The kubelet can't create a folder below a file, so pods wait instead of
 # writing to this host's disk. `close` only creates this file. This script never deletes anything on the share.
@@ -63,6 +63,7 @@ open() {
     folder=$whole/$1 source=$3
     close
     mkdir -p -m 0700 "$whole" && mount -t "$2" -o "$4" -- "$source" "$whole" || exit 1
+    is_mounted "$whole" || fail "mount has ended, and $source is not mounted"
     [ -s "$note" ] || identify "$folder"
     id=$(cat "$folder/identity/id" 2>/dev/null)
     if [ -s "$note" ] && [ "$id" != "$(cat "$note")" ]; then
@@ -76,9 +77,15 @@ open() {
     rmdir "$whole"
 }
 
+# The kernel has no cache for the free space, so it asks the server.
+state() {
+    if timeout -s KILL 5 stat --file-system "$place/identity/id" >/dev/null; then echo answers; else echo fails; fi
+}
+
 case $1 in
     mount) shift && open "$@" ;;
     watch) is_mounted "$place" && exec findmnt --poll=umount --first-only --nocanonicalize --mountpoint "$place" ;;
+    state) ! is_mounted "$place" || state ;;
     unmount) unmount ;;
     close) close ;;
     remove) remove ;;

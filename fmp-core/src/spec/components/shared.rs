@@ -80,7 +80,12 @@ pub(super) const TABLE: Table = Table {
                         way: "delete their claims and volumes first",
                     },
                 ),
-                ("otherwise", Change::Rolling("nodes mount the new share if it has a copy of the cluster's folder")),
+                (
+                    "otherwise",
+                    Change::Rolling(
+                        "nodes mount the new share if it has a copy of the cluster's folder; running pods keep the old one",
+                    ),
+                ),
             ]),
             about: "What the nodes mount, as `mount` takes it. The volumes are in its folder `fmp-NAME`, with the cluster's name.",
         },
@@ -124,6 +129,12 @@ pub(super) fn decode(section: &Section<'_>, directory: &Spanned<String>) -> Opti
         let message = format!("`{}` is not an export of an NFS server", source.get_ref());
         let problem = Problem::new(Code::BadMount, message, source.span(), "");
         section.sink.note(problem.help("write `SERVER:/PATH`, or another `type`"));
+    }
+    if let Some(options) = options.as_ref().filter(|options| options.get_ref().split(',').any(|option| option == "bg"))
+    {
+        let problem =
+            Problem::new(Code::BadMount, "with `bg`, mount ends before the share is mounted", options.span(), "");
+        section.sink.note(problem.help("remove `bg`; FMP tries again by itself"));
     }
     if paths::overlap(directory.get_ref(), paths::SHARE) {
         let message = format!("`{}` overlaps {}, where the share is mounted", directory.get_ref(), paths::SHARE);

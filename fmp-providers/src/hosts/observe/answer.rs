@@ -32,7 +32,6 @@ type Files = BTreeMap<String, Fact<FileSeen>>;
 const MISSING_ANSWER: &str = "the host's answer does not contain it";
 
 /// Reads the answer of a probe. `asked_ms` lasts from the question to the answer, in milliseconds of this computer's clock.
-/// Returns the host, and whether it enforces network policies if it has answered that.
 ///
 /// # Errors
 /// The answer is incomplete, or contains a line that the probe does not write.
@@ -41,7 +40,7 @@ pub(super) fn read(
     ask: &HostQuestions,
     asked_ms: &RangeInclusive<i64>,
     redaction: &Redaction<'_>,
-) -> Result<(Host, Option<bool>), UnreadableAnswer> {
+) -> Result<(Host, health::HostDetails), UnreadableAnswer> {
     let sections = Sections::parse(answer)?;
     let texts = Texts::read(&sections)?;
     let units = Units::read(&sections)?;
@@ -79,7 +78,7 @@ pub(super) fn read(
             .map(|(name, path)| (name, absolute(&path).to_owned()))
             .collect(),
     };
-    Ok((host, health::enforces_policies(&sections)))
+    Ok((host, health::details(&sections)))
 }
 
 /// Returns the state of each unit. If a step was interrupted between two renames, etcd's data is not where its unit requires it.

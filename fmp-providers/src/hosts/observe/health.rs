@@ -84,10 +84,21 @@ pub(super) fn read(sections: &Sections<'_>, ask: &HealthQuestion, now: i64) -> R
     })
 }
 
-/// Whether the host enforces network policies, as `fmp-host policies` says. `None` if the host did not answer this.
-pub(super) fn enforces_policies(sections: &Sections<'_>) -> Option<bool> {
-    let answer = sections.lines("health").find_map(|line| line.strip_prefix("policies\t"))?;
-    serde_json::from_str::<serde_json::Value>(answer).ok()?["enforced"].as_bool()
+/// What a host says for the details of an observation. A value is `None` if the host did not answer it.
+pub(super) struct HostDetails {
+    /// Whether the host enforces network policies, as `fmp-host policies` says.
+    pub(super) enforces_policies: Option<bool>,
+    /// Whether the server of the mounted share answers.
+    pub(super) share_answers: Option<bool>,
+}
+
+pub(super) fn details(sections: &Sections<'_>) -> HostDetails {
+    let value = |word| sections.lines("health").find_map(|line| line.strip_prefix(word)?.strip_prefix('\t'));
+    let is_enforced = |answer| serde_json::from_str::<serde_json::Value>(answer).ok()?["enforced"].as_bool();
+    HostDetails {
+        enforces_policies: value("policies").and_then(is_enforced),
+        share_answers: value("share").map(|answer| answer == "answers"),
+    }
 }
 
 /// The lines `WORD<tab>VALUE` of the section `health`.

@@ -47,7 +47,7 @@ disk_ids() { timeout -s KILL 5 blkid -c /dev/null -s UUID 2>/dev/null | sed "s/^
 
 health_facts() {
     setup_facts
-    [ ! -f ./opt/fmp/libexec/policies.sh ] || sh ./opt/fmp/libexec/policies.sh state 2>/dev/null | sed "s/^/policies$tab/"
+    [ ! -f ./opt/fmp/libexec/share.sh ] || sh ./opt/fmp/libexec/share.sh state 2>/dev/null | sed "s/^/share$tab/"
     root_facts | sed "s/^/root$tab/"
     [ ! -s ./var/lib/fmp/ledger/volume ] || disk_ids
     [ -z "$backup_directory" ] || backup_facts

@@ -91,7 +91,8 @@ pub(super) async fn observe(
     let (answers, seen) = tokio::join!(probes.join_all(), cluster::observe(&mains, ask, program));
     let (mut other_keys, mut details) = (BTreeMap::new(), Details::default());
     for (node, answer) in answers {
-        let answer = answer.map(|(host, enforces_policies)| {
+        let answer = answer.map(|(host, health::HostDetails { enforces_policies, share_answers })| {
+            details.share_answers.extend(share_answers.map(|answers| (node.clone(), answers)));
             details.enforces_policies.extend(enforces_policies.map(|enforces| (node.clone(), enforces)));
             host
         });
@@ -128,7 +129,7 @@ async fn probe(
     directories: &Directories,
     (redaction, deep): (&Redaction<'_>, bool),
     deadline: Duration,
-) -> Result<(Host, Option<bool>), ObserveError> {
+) -> Result<(Host, health::HostDetails), ObserveError> {
     let script = ask::script(ask, directories, redaction.nonce(), deep);
     let begun = unix_ms();
     let run = transport.run("sh", &["-c", r#"eval "$(cat)""#], Input::Bytes(script.into_bytes()));

@@ -329,6 +329,7 @@ if [ -n "$packages" ]; then
 fi
 
 section health
+[ ! -f ./opt/fmp/libexec/policies.sh ] || printf 'policies\t%s\n' "$(sh ./opt/fmp/libexec/policies.sh state 2>/dev/null)"
 [ -z "$health" ] || health_facts
 
 section images

@@ -60,6 +60,22 @@ async fn a_node_accepts_only_the_share_that_it_has_used_or_a_copy() {
     assert_ne!(lab.read("/var/lib/fmp/share"), id);
 }
 
+/// The option `--fake` lets mount succeed without a mount, as NFS's option `bg` does.
+#[tokio::test]
+async fn a_mount_that_only_seems_to_succeed_gets_no_id() {
+    let lab = node();
+    lab.add_program("mount", "case $1 in -t) exec /usr/bin/mount --fake \"$@\" ;; esac; exec /usr/bin/mount \"$@\"");
+    assert!(sh(&lab, "open server").await.unwrap_err().contains("is not mounted"));
+    assert!(!lab.path("a", "/var/lib/fmp/share").exists());
+}
+
+#[tokio::test]
+async fn a_mounted_share_without_its_folder_fails() {
+    let script = r#"test -z "$(share state)"; open server; test "$(share state)" = answers
+        rm -r server/fmp-a/identity; test "$(share state)" = fails"#;
+    sh(&node(), script).await.unwrap();
+}
+
 #[tokio::test]
 async fn data_below_the_mount_point_is_not_hidden() {
     let lab = node();
