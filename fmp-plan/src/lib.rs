@@ -101,6 +101,7 @@ fn plan_with_release(inputs: Inputs<'_>, unread: &Unread, release: &Release) -> 
     if plan.waiting.is_empty() {
         fill_plan(&mut plan, inputs, unread, release);
     }
+    plan.notes.extend(note_about_roots(&plan.steps));
     plan::format1::say_why(&mut plan);
     plan
 }
@@ -288,6 +289,17 @@ impl Plan {
             (true, false) => Standing::Blocked,
         }
     }
+}
+
+/// Notes the nodes whose root file system may grow. The step itself says only that a unit starts.
+fn note_about_roots(steps: &[Step]) -> Option<plan::Note> {
+    let starts = steps.iter().filter(|step| step.action.starts() == Some(fmp_core::paths::unit::ROOT));
+    let nodes: Vec<&str> = starts.filter_map(|step| Some(step.node()?.as_str())).collect();
+    let what = format!(
+        "grows to the profile's size on {}, from free space of its volume group; this can't be undone",
+        nodes.join(", ")
+    );
+    (!nodes.is_empty()).then(|| plan::Note { about: "the root file system".to_owned(), what })
 }
 
 /// Notes the nodes whose kernel can't enforce network policies. Their steps succeed, so a reviewer would not see it otherwise.

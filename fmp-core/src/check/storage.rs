@@ -53,6 +53,10 @@ fn small_root(host: &CheckedHost<'_>) -> Vec<Finding> {
         BytesInUnit(found, DISK_GB),
         host.requirement_source()
     );
+    let root = host.seen.and_then(|seen| seen.health.as_ref()?.root.as_ref());
+    if root.is_some_and(|root| root.is_data_elsewhere) {
+        return host.warning(message, format!("/var/lib is on another file system: make sure that it has {wanted} GB"));
+    }
     let fix = match growth(host, wanted) {
         Growth::Planned => return Vec::new(),
         Growth::Possible(fix) => fix,

@@ -15,6 +15,9 @@ pub struct RootSeen {
     pub volume: Option<RootVolume>,
     /// The partition that holds the file system or its logical volume, if it is the last one of its disk.
     pub partition: Option<LastPartition>,
+    /// Whether `/var/lib` is on another file system. Then a larger root gives images and pods no room.
+    #[serde(default)]
+    pub is_data_elsewhere: bool,
 }
 
 /// The logical volume of a root file system.
@@ -64,6 +67,7 @@ impl RootSeen {
             filesystem: first("filesystem")?.to_owned(),
             device: first("device")?.to_owned(),
             volume: volume(),
+            is_data_elsewhere: first("data").is_some(),
             partition: values("partition").filter_map(partition).max_by_key(|partition| partition.free_bytes),
         })
     }

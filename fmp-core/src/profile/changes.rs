@@ -25,6 +25,8 @@ macro_rules! value_changes {
 }
 
 const CHECK_ONLY: Change = Change::Free("only `fmp check` compares hosts with it");
+const ROOT_SIZE: Change =
+    Change::Free("`fmp check` compares hosts with it; with `grow-root`, roots grow to it and never shrink");
 const KUBELET_RESTART: Change = Change::Rolling("kubelets restart; pods go on");
 /// The effect of values that limit the room for pods.
 const KUBELET_LIMIT: Change = Change::Depends(&[
@@ -53,8 +55,8 @@ const MACHINE_VALUES: &[Value] = value_changes!(Fleet {
 } not {});
 
 const STORAGE_VALUES: &[Value] = value_changes!(Storage {
-    root_gb "storage.root-gb": CHECK_ONLY,
-    root_enough_gb "storage.root-enough-gb": CHECK_ONLY,
+    root_gb "storage.root-gb": ROOT_SIZE,
+    root_enough_gb "storage.root-enough-gb": ROOT_SIZE,
 } not {});
 
 const HOST_VALUES: &[Value] = value_changes!(HostRules {

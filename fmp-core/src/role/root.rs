@@ -22,6 +22,7 @@ pub(super) fn add(recipe: &mut Recipe<'_>, common: &Common<'_>, role: Role, has_
     let sizes = &common.profile.storage;
     let has_all_data = role == Role::Work && !has_volume;
     let wanted_gb = if has_all_data { sizes.root_gb.max(sizes.root_enough_gb) } else { sizes.root_gb };
+    let bytes = |gb| (u64::from(gb) * DISK_GB).to_string();
     recipe.add_file(SCRIPT, format!("#!/bin/sh\nset -u\n\n{ROOT_FACTS}\n{}", include_str!("data/root.sh")));
     let unit = Service {
         name: UNIT,
@@ -33,7 +34,7 @@ pub(super) fn add(recipe: &mut Recipe<'_>, common: &Common<'_>, role: Role, has_
         kind: ServiceKind::Oneshot,
         restart_delay: RESTART_DELAY,
         options: Vec::new(),
-        command: vec!["/bin/sh".to_owned(), SCRIPT.to_owned(), (u64::from(wanted_gb) * DISK_GB).to_string()],
+        command: vec!["/bin/sh".to_owned(), SCRIPT.to_owned(), bytes(wanted_gb), bytes(sizes.root_gb)],
         inputs: vec![restart(SCRIPT)],
         ready: Ready::UnitActive,
     }

@@ -14,6 +14,7 @@ fn on_volume(gb: u64, free_gb: u64, after_gb: u64) -> RootSeen {
         device: "/dev/mapper/vg-root".to_owned(),
         volume: Some(RootVolume { name: "vg/root".to_owned(), bytes: gb * GB, free_bytes: free_gb * GB }),
         partition: Some(LastPartition { device, disk, number: 3, free_bytes: after_gb * GB }),
+        is_data_elsewhere: false,
     }
 }
 
@@ -41,6 +42,10 @@ fn the_advice_fits_the_place_of_the_free_space() {
         (on_volume(100, 240, 0), format!("{key} `lvextend --resizefs --extents +100%FREE vg/root`")),
         (on_volume(498, 0, 0), format!("{key} `resize2fs /dev/mapper/vg-root`")),
         (on_volume(100, 0, 398), format!("{disk} `pvresize /dev/sda3`, `lvextend --resizefs --size 326g vg/root`")),
+        (
+            RootSeen { is_data_elsewhere: true, ..on_volume(100, 398, 0) },
+            "/var/lib is on another file system: make sure that it has 350 GB".to_owned(),
+        ),
         (xfs, format!("{disk} `xfs_growfs /`")),
         (
             on_volume(100, 100, 100),

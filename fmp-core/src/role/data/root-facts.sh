@@ -24,6 +24,7 @@ root_facts() (
     case ${2-} in ext4 | xfs) [ -e "$sys" ] || return 0 ;; *) return 0 ;; esac
     say filesystem "$2"
     say device "$3"
+    [ "$(stat -L -c %d ./var/lib)" = "$(stat -c %d .)" ] || say data elsewhere
     if ! grep -qs '^LVM-' "$sys/dm/uuid"; then
         partition "$sys"
         return

@@ -169,7 +169,7 @@ fn a_root_grows_to_the_size_that_its_node_needs() {
     let find = |name, unit| desired.find(&ResourceId::node(&node(name), paths::key::unit(unit)));
     for (name, gb) in [("main-1", 40), ("work-1", 40), ("work-2", 350)] {
         let unit = text(&desired, name, "/etc/systemd/system/fmp-root.service");
-        assert!(unit.contains(&format!(" {gb}000000000\n")), "{name}: {unit}");
+        assert!(unit.contains(&format!(" {gb}000000000 \\\n    40000000000\n")), "{name}: {unit}");
         let before_containerd = desired.dependencies(find(name, paths::unit::CONTAINERD).unwrap());
         assert!(before_containerd.contains(&find(name, paths::unit::ROOT).unwrap()), "{name}");
     }

@@ -19,6 +19,7 @@ mod rpms;
 mod saved;
 mod secrets;
 mod survivor;
+mod units;
 mod updates;
 mod volumes;
 
