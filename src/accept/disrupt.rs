@@ -134,16 +134,14 @@ async fn survive(others: &Hosts<'_>, lost: &NodeName) -> Tried<()> {
     .await
 }
 
-/// Starts new pods, and tries their network, DNS and the entrances.
+/// Starts new pods, and tries their network, DNS, the entrances and the share.
 async fn use_cluster(hosts: &Hosts<'_>, group: &str) -> Tried<()> {
     let mut probes = Probes::new(hosts, group);
     probes.start().await?;
     probes.connect().await?;
     probes.resolve().await?;
-    match examine::entrances(hosts).await {
-        Seen::Problems(problems) => Err(problems),
-        Seen::Works(..) | Seen::NotTried(_) => Ok(()),
-    }
+    examine::entrances(hosts).await.without_problems()?;
+    examine::share(hosts).await.without_problems()
 }
 
 /// Waits until the whole cluster works and is in sync, without a run of `fmp apply`.
@@ -151,14 +149,12 @@ async fn recover(hosts: &Hosts<'_>) -> Tried<()> {
     let cluster = hosts.cluster;
     until(WORKLOAD_LIMIT, || async {
         let diagnosis = crate::doctor(cluster).await.map_err(problem)?;
-        for seen in [examine::health(cluster, &diagnosis), examine::in_sync(&diagnosis.plan)] {
-            if let Seen::Problems(problems) = seen {
-                return Err(problems);
-            }
-        }
-        Ok(())
+        examine::health(cluster, &diagnosis).without_problems()?;
+        examine::in_sync(&diagnosis.plan).without_problems()
     })
     .await?;
+    // No namespace can be deleted while an extension of the API is starting.
+    examine::workloads(hosts).await?;
     // The API may still show the pods from before. New pods show that the node's kubelet works.
     use_cluster(hosts, "all").await?;
     examine::workloads(hosts).await.map(drop)

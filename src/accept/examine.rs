@@ -3,7 +3,8 @@
 use std::{collections::BTreeSet, path::Path, time::Duration};
 
 use fmp_core::{
-    Severity,
+    NodeName, Severity,
+    paths::SHARED_VOLUMES,
     spec::{ApiEntrance, AppsEntrance, Node, Spec},
 };
 use fmp_plan::{Plan, Standing};
@@ -25,6 +26,9 @@ pub(super) const WORKLOAD_LIMIT: Duration = Duration::from_mins(5);
 
 /// The time limit for entrances. A load balancer needs some seconds to notice a change.
 const ENTRANCE_LIMIT: Duration = Duration::from_secs(30);
+
+/// The time limit until a node sees a new file on the share. A client of NFS may keep the list of a folder for one minute.
+const SHARE_LIMIT: Duration = Duration::from_secs(90);
 
 #[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error")]
 pub(super) fn problem(error: Error) -> Vec<String> {
@@ -149,6 +153,30 @@ pub(super) async fn entrances(hosts: &Hosts<'_>) -> Seen {
     calls.iter_mut().for_each(|(_, call)| call.insert(0, "entrances".to_owned()));
     let tried = until(ENTRANCE_LIMIT, || hosts.on_each(calls.clone())).await;
     tried.map(|()| format!("{} nodes reach {}", calls.len(), reached.into_iter().collect::<Vec<_>>().join(", "))).into()
+}
+
+/// Lets each node write a file to the share, and read that of the next node. A claim would leave its volume behind.
+pub(super) async fn share(hosts: &Hosts<'_>) -> Seen {
+    let spec = &hosts.cluster.spec;
+    let Some(shared) = &spec.components.shared_volumes else {
+        return Seen::NotTried("cluster.toml has no shared volumes".to_owned());
+    };
+    let nodes = hosts.nodes().filter(|(_, node)| spec.share_of(node.role).is_some());
+    let nodes: Vec<&NodeName> = nodes.map(|(name, _)| name).collect();
+    let on_each = |function: &str, next: usize| {
+        let call = |owner: &NodeName| vec![function.to_owned(), SHARED_VOLUMES.to_owned(), owner.to_string()];
+        hosts.on_each(
+            nodes.iter().copied().zip(nodes.iter().cycle().skip(next).map(|owner| call(owner))).collect::<Vec<_>>(),
+        )
+    };
+    let tried = async {
+        on_each("write_share", 0).await?;
+        until(SHARE_LIMIT, || on_each("read_share", 1)).await
+    };
+    let tried = tried.await.and(on_each("clean_share", 0).await);
+    tried
+        .map(|()| format!("{} nodes each write a file to {}, and read that of the next", nodes.len(), shared.source))
+        .into()
 }
 
 pub(super) async fn backup(cluster: &Cluster, identity: Option<&Path>) -> Seen {

@@ -73,6 +73,14 @@ read_volume() {
     [ "$(cat "/proc/$pid/root/data/text" 2>/dev/null)" = "$2" ] || problem "a new pod does not find the file in its volume"
 }
 
+# A command hangs while the server of the share does not answer.
+on_share() { timeout -s KILL 20 "$@" 2>/dev/null; }
+
+# write_share FOLDER NODE, read_share FOLDER NODE, clean_share FOLDER NODE: use the file of NODE on the share.
+write_share() { echo "$2" | on_share dd of="$1/.fmp-accept-$2" conv=fsync status=none || problem "it can't write to the share"; }
+read_share() { [ "$(on_share cat "$1/.fmp-accept-$2")" = "$2" ] || problem "it does not find the file of $2 on the share"; }
+clean_share() { on_share rm -f "$1/.fmp-accept-$2" || problem "it can't remove its file from the share"; }
+
 # ask HOST PORT NAME: prints the status of the answer to a request for the site NAME.
 ask() {
     timeout 5 bash -c 'exec 3<>"/dev/tcp/$1/$2" && env printf "GET / HTTP/1.0\r\nHost: %s\r\n\r\n" "$3" >&3 && head -n 1 <&3' \

@@ -37,6 +37,15 @@ enum Seen {
     NotTried(String),
 }
 
+impl Seen {
+    fn without_problems(self) -> Result<(), Vec<String>> {
+        match self {
+            Self::Problems(problems) => Err(problems),
+            Self::Works(..) | Self::NotTried(_) => Ok(()),
+        }
+    }
+}
+
 impl From<Result<String, Vec<String>>> for Seen {
     fn from(result: Result<String, Vec<String>>) -> Self {
         result.map_or_else(Self::Problems, |what| Self::Works(what, Vec::new()))
@@ -97,6 +106,7 @@ pub async fn accept(cluster: &Cluster, options: &Options, on_check: impl FnMut(&
     checks.run("network", without_pods, async { probes.connect().await.into() }).await;
     checks.run("dns", without_pods, async { probes.resolve().await.into() }).await;
     checks.run("volumes", without_pods, probes::volumes(&hosts)).await;
+    checks.run("share", without_hosts, examine::share(&hosts)).await;
     checks.run("entrances", without_hosts, examine::entrances(&hosts)).await;
     checks.run("backup", without_api, examine::backup(cluster, options.identity.as_deref())).await;
 

@@ -25,6 +25,9 @@ const PORT: u16 = 8080;
 /// The label of the namespace, and of the pods of one group.
 const LABEL: &str = "fmp.io/accept";
 
+/// The key of the taint of main nodes.
+const MAIN_TAINT: &str = "node-role.kubernetes.io/control-plane";
+
 /// A pod that runs.
 struct Pod {
     address: String,
@@ -111,9 +114,14 @@ impl<'a> Probes<'a> {
             Kind::Binary | Kind::Package(_) => None,
         });
         let term = json!({"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]});
+        // The taints of a node that is cordoned or not Ready are not tolerated.
+        let taints =
+            self.hosts.cluster.spec.nodes[node].taints.iter().filter_map(|taint| taint.split(['=', ':']).next());
+        let tolerations: Vec<Value> =
+            taints.chain([MAIN_TAINT]).map(|key| json!({"key": key, "operator": "Exists"})).collect();
         let mut spec = json!({
             "affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [term]}}},
-            "tolerations": [{"operator": "Exists"}],
+            "tolerations": tolerations,
             "automountServiceAccountToken": false,
             "terminationGracePeriodSeconds": 1,
             // A pod without a controller would stop the next drain if this program is killed.
@@ -182,15 +190,31 @@ pub(super) async fn volumes(hosts: &Hosts<'_>) -> Seen {
     let is_default =
         |class: &Value| class["metadata"]["annotations"]["storageclass.kubernetes.io/is-default-class"] == "true";
     match hosts.list(&["storageclasses"]).await.map(|classes| classes.into_iter().find(is_default)) {
-        Ok(Some(class)) => keep_files(hosts, text(&class, "/metadata/name")).await.into(),
+        Ok(Some(class)) => keep_files(hosts, &class).await.into(),
         Ok(None) => Seen::NotTried("the cluster has no default StorageClass".to_owned()),
         Err(problems) => Seen::Problems(problems),
     }
 }
 
-async fn keep_files(hosts: &Hosts<'_>, class: &str) -> Tried<String> {
-    let nodes = hosts.nodes().filter(|(_, node)| node.role == Role::Work || node.takes_workloads);
-    let nodes: Vec<&NodeName> = nodes.map(|(name, _)| name).collect();
+/// Whether the `StorageClass` may have volumes on the Node.
+fn is_allowed(class: &Value, node: &Value) -> bool {
+    let items = |list: &Value| list.as_array().cloned().unwrap_or_default();
+    let has_label =
+        |wanted: &Value| items(&wanted["values"]).contains(&node["metadata"]["labels"][text(wanted, "/key")]);
+    let terms = items(&class["allowedTopologies"]);
+    terms.is_empty() || terms.iter().any(|term| items(&term["matchLabelExpressions"]).iter().all(has_label))
+}
+
+async fn keep_files(hosts: &Hosts<'_>, class: &Value) -> Tried<String> {
+    let listed = hosts.list(&["nodes"]).await?;
+    let allowed: Vec<&str> =
+        listed.iter().filter(|node| is_allowed(class, node)).map(|node| text(node, "/metadata/name")).collect();
+    let (class, has_works) = (text(class, "/metadata/name"), hosts.cluster.spec.of_role(Role::Work).next().is_some());
+    let nodes = hosts.nodes().filter(|(_, node)| node.role == Role::Work || node.takes_workloads || !has_works);
+    let nodes: Vec<&NodeName> = nodes.map(|(name, _)| name).filter(|name| allowed.contains(&name.as_str())).collect();
+    if nodes.is_empty() {
+        return Err(vec![format!("the class {class} allows no node for applications")]);
+    }
     let claim = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}});
     for (group, function) in [("writer", "write_volume"), ("reader", "read_volume")] {
         let mut probes = Probes::new(hosts, group);
@@ -219,4 +243,18 @@ pub(super) async fn remove_namespace(hosts: &Hosts<'_>) -> Tried<()> {
         none_of(left.iter().map(|_| format!("the namespace {NAMESPACE} is still being deleted")).collect())
     };
     until(CONNECT_LIMIT, is_gone).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_class_has_volumes_only_on_nodes_with_its_labels() {
+        let worker = "node-role.kubernetes.io/worker";
+        let class = json!({"allowedTopologies": [{"matchLabelExpressions": [{"key": worker, "values": [""]}]}]});
+        let node = |label: &str| json!({"metadata": {"labels": {label: ""}}});
+        assert!(is_allowed(&class, &node(worker)) && !is_allowed(&class, &node(MAIN_TAINT)));
+        assert!(is_allowed(&json!({}), &node(MAIN_TAINT)));
+    }
 }

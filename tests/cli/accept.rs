@@ -23,7 +23,7 @@ fn accept(folder: &Folder, exit: i32) -> (String, Vec<String>) {
 fn the_page_says_what_was_not_tried_and_what_has_failed() {
     let folder = simulated();
     let (page, _) = accept(&folder, 0);
-    assert!(page.contains("**accepted as far as tried: 3 passed, 0 failed, 11 not tried**"), "{page}");
+    assert!(page.contains("**accepted as far as tried: 3 passed, 0 failed, 12 not tried**"), "{page}");
     assert!(page.contains("| pods | not tried | the cluster is simulated |"), "{page}");
     assert!(page.contains("| main-1, main-2, main-3 | main |") && page.contains("v1.29.15"), "{page}");
 

@@ -42,6 +42,12 @@ pub(crate) fn run(lab: &Lab) {
     assert!(page.contains("| work-1, work-2, work-3, work-4 | work | Debian"), "{page}");
     lab.fmp(&["apply", "--yes"]).exits(0);
 
+    lab.kubectl(&["cordon", "work-4"]);
+    let (ran, [_, failed, _]) = accept(lab, &lab.path_of("cluster.toml"), &[]);
+    lab.kubectl(&["uncordon", "work-4"]);
+    ran.exits(1).says(&["work-4: its pod does not run"]);
+    assert_eq!(failed, "pods");
+
     // The hosts themselves still reach everything, so neither the plan nor the doctor sees these faults.
     let pods = |node| lab.kubectl(&["get", "node", node, "-o", "jsonpath={.spec.podCIDR}"]);
     let faults = [

@@ -47,6 +47,9 @@ pub(crate) fn run(lab: &Lab) {
     lab.sh(MAINS[0], "test -f /srv/fmp-shared/volumes");
     tell("in sync after the commands that FMP has named");
 
+    check_silent_server_is_found(lab, &file);
+    tell("`fmp accept` tries the share, and `fmp doctor` finds a server that does not answer");
+
     start_pod(lab, &file, "before", VMS[1]);
     assert_eq!(output_of_pod(lab, &file, "before"), "before\n");
     lab.cut_power(&[VMS[1]]);
@@ -64,6 +67,19 @@ pub(crate) fn run(lab: &Lab) {
     assert_eq!(lab.sh(VM, NAMES), "before\nafter\n");
     tell("`fmp destroy` has cleaned vm-1, and the files are on the server");
     lab.destroy_for(&file);
+}
+
+fn check_silent_server_is_found(lab: &Lab, file: &Path) {
+    let out = lab.path_of("acceptance").display().to_string();
+    // The verdict does not count, because this cluster has no DNS.
+    lab.fmp_for(file, &["accept", "--out", &out]);
+    let page = fs::read_to_string(format!("{out}.md")).expect("the page was written");
+    assert!(page.contains("| share | passed |") && page.contains("| volumes | passed |"), "{page}");
+    assert!(!lab.kubectl_for(file, &["get", "persistentvolumes"]).contains("shared"));
+    lab.sh(VMS[1], "iptables -I OUTPUT -p tcp --dport 2049 -j DROP");
+    let found = lab.fmp_for(file, &["doctor"]);
+    lab.sh(VMS[1], "iptables -D OUTPUT -p tcp --dport 2049 -j DROP");
+    found.says(&["vm-2", "files:/export is mounted, and does not answer"]);
 }
 
 /// Starts the pod `after` while its node has not mounted the share, and then mounts it.
