@@ -24,6 +24,9 @@ use crate::{
 /// The time limit for the pods of all workloads. A database may need minutes to form or to catch up.
 pub(super) const WORKLOAD_LIMIT: Duration = Duration::from_mins(5);
 
+/// The time for which an error of the doctor may go away by itself.
+const SETTLE_LIMIT: Duration = Duration::from_mins(1);
+
 /// The time limit for entrances. A load balancer needs some seconds to notice a change.
 const ENTRANCE_LIMIT: Duration = Duration::from_secs(30);
 
@@ -40,6 +43,18 @@ fn by_severity(summary: String, findings: impl Iterator<Item = (Severity, String
     let (errors, warnings): (Vec<_>, Vec<_>) = findings.partition(|(severity, _)| *severity == Severity::Error);
     let lines = |findings: Vec<(Severity, String)>| findings.into_iter().map(|(_, line)| line).collect();
     if errors.is_empty() { Seen::Works(summary, lines(warnings)) } else { Seen::Problems(lines(errors)) }
+}
+
+/// What the doctor finds. If that is an error in a running cluster, it looks again for a while: right after `fmp apply`, pods are
+/// starting, and kube-proxy may not know them yet.
+pub(super) async fn diagnosis(cluster: &Cluster) -> crate::Result<Diagnosis> {
+    let settled = until(SETTLE_LIMIT, || async {
+        let found = crate::doctor(cluster).await;
+        let may_settle =
+            |it: &Diagnosis| it.errors() > 0 && it.observed.api.known().is_some() && !cluster.is_simulated();
+        if found.as_ref().is_ok_and(may_settle) { Err(found) } else { Ok(found) }
+    });
+    settled.await.unwrap_or_else(|last| last)
 }
 
 pub(super) async fn requirements(cluster: &Cluster) -> Seen {

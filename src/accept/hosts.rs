@@ -109,8 +109,11 @@ pub(super) fn none_of(problems: Vec<String>) -> Tried<()> {
     if problems.is_empty() { Ok(()) } else { Err(problems) }
 }
 
-/// Repeats `attempt` until it succeeds. After `limit` it returns the problems of the last one.
-pub(super) async fn until<T, F: Future<Output = Tried<T>>>(limit: Duration, attempt: impl Fn() -> F) -> Tried<T> {
+/// Repeats `attempt` until it succeeds. After `limit` it returns the error of the last one.
+pub(super) async fn until<T, E, F: Future<Output = Result<T, E>>>(
+    limit: Duration,
+    attempt: impl Fn() -> F,
+) -> Result<T, E> {
     let (end, mut pause) = (Instant::now() + limit, interval(PAUSE));
     pause.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {

@@ -90,7 +90,7 @@ pub async fn accept(cluster: &Cluster, options: &Options, on_check: impl FnMut(&
     if let Some(key) = options.identity.as_ref().filter(|key| !key.exists()) {
         return Err(miette::miette!("the key {} does not exist", key.display()).into());
     }
-    let diagnosis = crate::doctor(cluster).await?;
+    let diagnosis = examine::diagnosis(cluster).await?;
     let mut checks = Checks { done: Vec::new(), on_check };
     checks.run("requirements", None, examine::requirements(cluster)).await;
     checks.run("in-sync", None, async { examine::in_sync(&diagnosis.plan) }).await;
