@@ -291,7 +291,8 @@ impl Plan {
     }
 }
 
-/// Notes the nodes whose root file system may grow. The step itself says only that a unit starts.
+/// Returns a note that names the nodes on which FMP may extend the root file system. A reviewer would otherwise see only that
+/// a unit starts.
 fn note_about_roots(steps: &[Step]) -> Option<plan::Note> {
     let starts = steps.iter().filter(|step| step.action.starts() == Some(fmp_core::paths::unit::ROOT));
     let nodes: Vec<&str> = starts.filter_map(|step| Some(step.node()?.as_str())).collect();

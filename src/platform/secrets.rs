@@ -12,7 +12,8 @@ use super::{
     pods::{Needs, SecretUse},
 };
 
-/// The Secrets that FMP creates. `shipped` are those in the manifests, whose values are never packed.
+/// Returns the keys of each Secret that FMP fills with random values. `shipped` has the keys of the Secrets in the vendor's
+/// manifests. FMP never packs their values.
 pub(super) fn decide(needs: &Needs, shipped: &SecretKeys, decisions: &Decisions, report: &mut Report) -> SecretKeys {
     let (mut random, mut decided, unused) = (SecretKeys::new(), BTreeSet::new(), SecretUse::default());
     // FMP makes these two from files that `cluster.toml` names.
