@@ -5,7 +5,7 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
 # As in tests/real/earlier_release.rs.
-releases=(b623478 e1b755a)
+releases=(b623478 e1b755a c9bed9e)
 folder=${FMP_EARLIER:-$(realpath "$target")/earlier}
 
 source=$(mktemp --directory)

@@ -29,9 +29,10 @@ struct Release {
 }
 
 /// The releases, as in `scripts/lib/earlier-release.sh`.
-const RELEASES: [Release; 2] = [
+const RELEASES: [Release; 3] = [
     Release { commit: "b623478", settings: "", makes_backups: false },
     Release { commit: "e1b755a", settings: "settings = 2\n", makes_backups: true },
+    Release { commit: "c9bed9e", settings: "settings = 3\n", makes_backups: true },
 ];
 
 pub(crate) fn run(lab: &Lab) {

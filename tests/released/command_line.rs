@@ -8,7 +8,15 @@ use std::fs;
 use crate::today::{Copy, released};
 
 /// What `--help` printed, for every command of a release.
-const HELP: [&str; 2] = ["help.txt", "help-e1b755a.txt"];
+const HELP: [&str; 3] = ["help.txt", "help-e1b755a.txt", "help-c9bed9e.txt"];
+
+/// Values for the flags that do not take `1`.
+const VALUES: [(&str, &str); 4] = [
+    ("--database", "db:kind=redis,service=db,voters=3"),
+    ("--entrance", "web:80"),
+    ("--image", "web.tar=web:1"),
+    ("--upgrade-from", "1.29.15"),
+];
 
 /// A flag as a help text lists it.
 #[derive(Debug, PartialEq, Eq)]
@@ -27,10 +35,9 @@ fn flags(help: &str) -> Vec<Flag<'_>> {
         let names: Vec<&str> = words().take_while(|word| word.starts_with('-') && *word != "-").collect();
         if !names.is_empty() {
             let takes_value = words().nth(names.len()).is_some_and(|word| word.starts_with('<'));
-            flags.push(Flag {
-                names,
-                values: if takes_value { vec![default(line).unwrap_or("1")] } else { Vec::new() },
-            });
+            let example = VALUES.iter().find(|(flag, _)| names.contains(flag)).map(|(_, value)| *value);
+            let values = if takes_value { vec![example.or(default(line)).unwrap_or("1")] } else { Vec::new() };
+            flags.push(Flag { names, values });
         } else if let Some(Flag { values, .. }) = flags.last_mut() {
             if line == "Possible values:" {
                 values.clear();

@@ -36,7 +36,7 @@ fn play(folder: &Path) -> Result<(), String> {
         let (code, kept) = expected.split_once(' ').map_or((expected, None), |(code, kept)| (code, Some(kept)));
         let corrected = CORRECTED.iter().find(|(of, wrong, ..)| folder.ends_with(of) && *wrong == line);
         let code = corrected.map_or_else(|| code.to_owned(), |(_, _, right, _)| right.to_string());
-        let ended = copy.fmp(command.split(' '));
+        let ended = copy.fmp_with_programs(released().join("stand-ins"), command.split(' '));
         if !code.split('|').any(|code| ended.code.to_string() == code) {
             let Ended { code, stdout, stderr } = ended;
             return Err(format!("{line}\nended with {code}:\n{stdout}{stderr}"));

@@ -47,7 +47,11 @@ impl Copy {
     }
 
     /// Runs `fmp`, which finds the programs in `folder` before those of this computer.
-    pub(crate) fn fmp_with_programs<'a>(&self, folder: &str, args: impl IntoIterator<Item = &'a str>) -> Ended {
+    pub(crate) fn fmp_with_programs<'a>(
+        &self,
+        folder: impl AsRef<Path>,
+        args: impl IntoIterator<Item = &'a str>,
+    ) -> Ended {
         let mut command = Command::new(env!("CARGO_BIN_EXE_fmp"));
         let path = env::var("PATH").unwrap_or_default();
         command.env("PATH", format!("{}:{path}", self.path(folder).display()));
