@@ -42,6 +42,8 @@ pub mod platform;
 pub mod pod_room;
 mod ports;
 pub mod profile;
+#[doc(hidden)]
+pub mod quantity;
 pub mod renewal;
 pub mod resource;
 pub mod role;

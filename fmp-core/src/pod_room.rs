@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{manifest, tree::Tree};
+use crate::{manifest, quantity::Quantity, tree::Tree};
 
 /// The fields with the resources that pods can't use. Both amounts are added.
 const RESERVES: [&str; 2] = ["systemReserved", "kubeReserved"];
@@ -54,46 +54,15 @@ fn all_reserved(config: &Tree) -> impl Iterator<Item = (String, f64)> {
 fn is_higher(threshold: &str, other: &str) -> bool {
     let value = |text: &str| match text.strip_suffix('%') {
         Some(percent) => (true, percent.parse().unwrap_or_default()),
-        None => (false, quantity(text).unwrap_or_default()),
+        None => (false, Quantity::parse(text).unwrap_or_default().to_f64()),
     };
     let ((is_part, threshold), (is_other_part, other)) = (value(threshold), value(other));
     threshold > 0.0 && (is_part != is_other_part || threshold > other)
 }
 
 /// The number that a value in a kubelet's configuration stands for.
-#[expect(clippy::cast_precision_loss, reason = "numbers of pods and processors are small")]
 fn amount(value: &Tree) -> Option<f64> {
-    match value {
-        Tree::Whole(number) => Some(*number as f64),
-        Tree::Fraction(number) => Some(*number),
-        Tree::Text(text) => quantity(text),
-        Tree::Null | Tree::Bool(_) | Tree::List(_) | Tree::Map(_) => None,
-    }
-}
-
-/// Reads a [quantity](https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/quantity/), such as `500m` or `2Gi`.
-fn quantity(text: &str) -> Option<f64> {
-    const UNITS: [(&str, f64); 15] = [
-        ("", 1.0),
-        ("n", 1e-9),
-        ("u", 1e-6),
-        ("m", 1e-3),
-        ("k", 1e3),
-        ("M", 1e6),
-        ("G", 1e9),
-        ("T", 1e12),
-        ("P", 1e15),
-        ("E", 1e18),
-        ("Ki", 1024.0),
-        ("Mi", 1_048_576.0),
-        ("Gi", 1_073_741_824.0),
-        ("Ti", 1_099_511_627_776.0),
-        ("Pi", 1_125_899_906_842_624.0),
-    ];
-    let unit = text.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
-    let (_, factor) = UNITS.iter().find(|(name, _)| *name == unit)?;
-    let number: f64 = text[..text.len() - unit.len()].parse().ok()?;
-    Some(number * factor)
+    Quantity::of(value).map(Quantity::to_f64)
 }
 
 #[cfg(test)]

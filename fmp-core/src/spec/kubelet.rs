@@ -16,7 +16,7 @@ use super::{
     suggest::{self, closest},
     values,
 };
-use crate::{KubeVersion, tree::Tree};
+use crate::{KubeVersion, quantity::Quantity, tree::Tree};
 
 /// Fields by their names. Each value has the place of its name in the file.
 pub(super) type Fields = BTreeMap<String, Spanned<Tree>>;
@@ -208,11 +208,10 @@ pub(super) fn tree(value: &Value<'_>) -> Read<Tree> {
 /// Reads a table of [quantities](https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/quantity/).
 /// `units` are the units that are allowed besides those of quantities.
 fn amounts(value: &Value<'_>, names: &[&str], units: &[&str]) -> Read<Tree> {
-    const UNITS: [&str; 15] = ["", "n", "u", "m", "k", "M", "G", "T", "P", "E", "Ki", "Mi", "Gi", "Ti", "Pi"];
     let DeValue::Table(table) = value.get_ref() else { return Err(wrong_type(value, "a table")) };
     let is_amount = |text: &str| {
-        let unit = text.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
-        text[..text.len() - unit.len()].parse::<f64>().is_ok() && (UNITS.contains(&unit) || units.contains(&unit))
+        let number = units.iter().find_map(|unit| text.strip_suffix(unit)).filter(|it| it.parse::<f64>().is_ok());
+        Quantity::parse(number.unwrap_or(text)).is_some_and(|amount| amount >= Quantity::default())
     };
     let mut amounts = BTreeMap::new();
     for (key, value) in table {

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use super::{gates, values::seconds};
-use crate::{KubeVersion, tree::Tree};
+use crate::{KubeVersion, quantity::Quantity, tree::Tree};
 
 /// The age at which unused images may be deleted, in seconds, if no field says otherwise.
 const USUAL_MINIMUM_AGE_S: f64 = 120.0;
@@ -132,12 +132,9 @@ fn entries(value: &Tree) -> impl Iterator<Item = (&String, &Tree)> {
     value.map().into_iter().flat_map(BTreeMap::iter)
 }
 
-/// Whether the text has the form of a [quantity](https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/quantity/) of
-/// bytes: a number, with or without a unit.
+/// Whether the text is a quantity of bytes. `10m` is a hundredth of a byte, and a mistake for `10M`.
 fn is_size(text: &str) -> bool {
-    let units = ["k", "M", "G", "T", "P", "E", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"];
-    let number = units.iter().find_map(|unit| text.strip_suffix(unit)).unwrap_or(text);
-    number.parse::<f64>().is_ok_and(f64::is_finite)
+    Quantity::parse(text).is_some() && !text.ends_with(['n', 'u', 'm'])
 }
 
 #[cfg(test)]

@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use fmp_core::{
     manifest::sops::MARK,
     observed::{FieldsSeen, field},
+    quantity::Quantity,
     tree::Tree,
 };
 use similar::TextDiff;
 
-use super::quantity;
 use crate::plan::Reason;
 
 /// One field that differs from the manifest.
@@ -213,7 +213,9 @@ fn is_as_wanted(path: &Path, wanted: &Tree, live: Option<&Tree>) -> bool {
             wanted.len() == live.len() && wanted.iter().zip(live).all(is_equal)
         }
         (Tree::Text(_), Some(live @ Tree::Text(_))) if is_plain_text => wanted == live,
-        (wanted, Some(live)) => wanted == live || quantity::same(wanted, live),
+        (wanted, Some(live)) => {
+            wanted == live || Quantity::of(wanted).is_some_and(|own| Quantity::of(live) == Some(own))
+        }
     }
 }
 

@@ -5,7 +5,6 @@
 
 mod fields;
 mod jobs;
-mod quantity;
 mod refusals;
 mod secrets;
 mod sent;
