@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fmp_core::{
-    manifest::{self, CRD},
+    manifest::{
+        self, CRD,
+        pods::{containers, each_map, items},
+    },
     resource::{Object, full_reference},
     tree::Tree,
 };
@@ -52,7 +55,7 @@ impl Needs {
 
     /// Adds what `pod` needs, if it is the specification of a pod.
     fn add_pod(&mut self, pod: &Tree, user: &str) {
-        let containers: Vec<&Tree> = items(pod, "containers").iter().chain(items(pod, "initContainers")).collect();
+        let containers: Vec<&Tree> = containers(pod).collect();
         self.add_credentials(items(pod, "imagePullSecrets"), "name", user);
         for container in &containers {
             if let Some(name) = text(container, "image").filter(|name| !name.is_empty()) {
@@ -102,21 +105,9 @@ impl Needs {
     }
 }
 
-fn each_map(tree: &Tree, visit: &mut impl FnMut(&Tree)) {
-    if let Some(map) = tree.map() {
-        visit(tree);
-        map.values().for_each(|value| each_map(value, visit));
-    }
-    tree.list().into_iter().flatten().for_each(|item| each_map(item, visit));
-}
-
 /// `KIND/NAME`, as kubectl takes it.
 pub(super) fn short_name(object: &Object) -> String {
     format!("{}/{}", object.kind(), object.name())
-}
-
-pub(super) fn items<'t>(tree: &'t Tree, key: &str) -> &'t [Tree] {
-    tree.get(key).and_then(Tree::list).unwrap_or_default()
 }
 
 pub(super) fn text<'t>(tree: &'t Tree, key: &str) -> Option<&'t str> {

@@ -5,14 +5,17 @@
 
 pub mod chart;
 mod collect;
-mod images;
 pub mod jobs;
 mod kind;
 pub(crate) mod layout;
 mod names;
 mod origin;
 mod path;
+#[doc(hidden)]
+pub mod pods;
 pub mod schema;
+#[doc(hidden)]
+pub mod selector;
 pub mod sops;
 #[cfg(test)]
 mod tests;
@@ -21,13 +24,13 @@ mod yaml;
 
 use std::{collections::BTreeMap, fmt, ops::Range, sync::Arc};
 
-pub use images::images_for_operator;
 pub use kind::{
     CRD, ENDPOINTS, Place, SECRET, SLICE, is_foreign, is_of_component, is_workload, list_path, own, place, word,
 };
 use miette::{Diagnostic, LabeledSpan, NamedSource, SourceCode};
 pub use origin::Origins;
 pub use path::{FieldPath, PathPart};
+pub use pods::images_for_operator;
 pub use unread::{Unread, Unused};
 
 use self::{collect::Collector, yaml::Dialect};

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use fmp_core::observed::{Fact, PodSet};
-use serde::Deserialize;
+use fmp_core::{
+    manifest::selector::Selector,
+    observed::{Fact, PodSet},
+};
 
 use super::{Answers, Unanswered, script::get};
 
@@ -104,50 +106,6 @@ impl<'a> Budget<'a> {
 
     fn protects(&self, pod: &Pod<'_>) -> bool {
         self.namespace == pod.namespace && self.selector.as_ref().is_some_and(|selector| selector.matches(&pod.labels))
-    }
-}
-
-/// The label selector of a budget. An empty selector matches every pod (policy/v1).
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Selector {
-    #[serde(default)]
-    match_labels: BTreeMap<String, String>,
-    #[serde(default)]
-    match_expressions: Vec<Expression>,
-}
-
-#[derive(Deserialize)]
-struct Expression {
-    key: String,
-    operator: Operator,
-    #[serde(default)]
-    values: Vec<String>,
-}
-
-#[derive(Deserialize)]
-enum Operator {
-    In,
-    NotIn,
-    Exists,
-    DoesNotExist,
-}
-
-impl Selector {
-    fn matches(&self, labels: &BTreeMap<String, String>) -> bool {
-        self.match_labels.iter().all(|(key, value)| labels.get(key) == Some(value))
-            && self.match_expressions.iter().all(|expression| expression.matches(labels.get(&expression.key)))
-    }
-}
-
-impl Expression {
-    fn matches(&self, value: Option<&String>) -> bool {
-        match self.operator {
-            Operator::In => value.is_some_and(|value| self.values.contains(value)),
-            Operator::NotIn => value.is_none_or(|value| !self.values.contains(value)),
-            Operator::Exists => value.is_some(),
-            Operator::DoesNotExist => value.is_none(),
-        }
     }
 }
 

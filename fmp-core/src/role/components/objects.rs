@@ -4,7 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
-    manifest::{self, CRD, SECRET, sops},
+    manifest::{
+        self, CRD, SECRET,
+        pods::{each_map, images, items},
+        sops,
+    },
     resource::Object,
     role::objects::CONTROL_PLANE,
     tree::Tree,
@@ -76,26 +80,9 @@ pub(super) struct Pods {
 /// The images that the pods of `object` need, and where these pods may run. Pod templates are found at any depth of the
 /// object, so the function also works for objects of kinds that Kubernetes itself does not have.
 pub(super) fn pods(object: &Object) -> Pods {
-    let (mut pods, tree) = (Pods::default(), object.tree());
-    collect(&tree, &mut pods);
-    pods.images.extend(manifest::images_for_operator(object.kind(), &tree).into_iter().map(str::to_owned));
-    pods
-}
-
-fn collect(tree: &Tree, pods: &mut Pods) {
-    match tree {
-        Tree::Map(map) => {
-            for containers in ["containers", "initContainers"] {
-                let list = map.get(containers).and_then(Tree::list).unwrap_or_default();
-                pods.images.extend(list.iter().filter_map(|each| Some(each.get("image")?.text()?.to_owned())));
-            }
-            let tolerations = map.get("tolerations").and_then(Tree::list).unwrap_or_default();
-            pods.run_on_mains |= tolerations.iter().any(tolerates_mains);
-            map.values().for_each(|value| collect(value, pods));
-        }
-        Tree::List(list) => list.iter().for_each(|value| collect(value, pods)),
-        Tree::Null | Tree::Bool(_) | Tree::Whole(_) | Tree::Fraction(_) | Tree::Text(_) => {}
-    }
+    let (tree, mut run_on_mains) = (object.tree(), false);
+    each_map(&tree, &mut |pod| run_on_mains |= items(pod, "tolerations").iter().any(tolerates_mains));
+    Pods { images: images(object.kind(), &tree).into_iter().map(str::to_owned).collect(), run_on_mains }
 }
 
 /// Whether pods with this toleration may run on main nodes. A toleration without a key tolerates every taint. Most
