@@ -234,7 +234,7 @@ impl Lock {
     /// # Errors
     /// If the text has unknown keys, another format or missing lines. Each error names a line.
     pub fn parse(text: &str) -> Result<Self, LockError> {
-        let line = |span: Range<usize>| 1 + text[..span.start.min(text.len())].matches('\n').count();
+        let line = |span: Range<usize>| crate::text::line_and_column(text, span.start).0;
         let raw: RawLock = toml::from_str(text).map_err(|source| {
             let at = source.span().unwrap_or(text.len()..text.len());
             LockError::Text { line: line(at), source }

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, fmt::Display};
 
 use miette::Diagnostic;
 
-use crate::text::lines_at;
+use crate::text::{line_and_column, lines_at};
 
 /// How many problems of one kind are shown.
 const MOST_SHOWN: usize = 10;
@@ -19,17 +19,21 @@ const LONGEST_MESSAGE: usize = 400;
 /// The message of a problem at the position `at` of `text`. The message of a problem in a very long line names the position,
 /// because such a line is not shown. The second value says whether the line is shown.
 pub(crate) fn message(message: &str, text: &str, at: usize) -> (String, bool) {
+    let short = cut(message);
+    if lines_at(text, at..at).len() <= LONGEST_LINE {
+        return (short, true);
+    }
+    let (line, column) = line_and_column(text, at);
+    (format!("{short} (line {line}, column {column})"), false)
+}
+
+/// The beginning of a long message, or all of a short one.
+pub(crate) fn cut(message: &str) -> String {
     let mut short: String = message.chars().take(LONGEST_MESSAGE).collect();
     if short.len() < message.len() {
         short.push('…');
     }
-    if lines_at(text, at..at).len() <= LONGEST_LINE {
-        return (short, true);
-    }
-    let before = &text[..text.floor_char_boundary(at)];
-    let line_start = before.rfind('\n').map_or(0, |line_end| line_end + 1);
-    let (line, column) = (before.matches('\n').count() + 1, before[line_start..].chars().count() + 1);
-    (format!("{short} (line {line}, column {column})"), false)
+    short
 }
 
 /// Which problems of a list are shown, and how many others there are.

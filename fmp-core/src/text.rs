@@ -79,6 +79,13 @@ pub fn lines_at(text: &str, place: Range<usize>) -> &str {
     &text[start..end]
 }
 
+/// The line and the column of the position `at` in `text`. Both are counted from 1, the column in characters.
+pub(crate) fn line_and_column(text: &str, at: usize) -> (usize, usize) {
+    let before = &text[..text.floor_char_boundary(at)];
+    let line_start = before.rfind('\n').map_or(0, |line_end| line_end + 1);
+    (before.matches('\n').count() + 1, before[line_start..].chars().count() + 1)
+}
+
 fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, NotText> {
     let (pairs, []) = bytes.as_chunks() else { return Err(NotText::Utf16) };
     let text = char::decode_utf16(pairs.iter().map(|pair| unit(*pair))).collect::<Result<String, _>>();
@@ -124,8 +131,12 @@ pub fn lookalike(text: &str) -> Option<String> {
             return Some(format!("{code}, which is invisible, is here: delete it"));
         }
         let letter = || {
-            let is_mixed = word(at).contains(|c: char| c.is_ascii_alphabetic());
-            CYRILLIC.chars().zip(LATIN.chars()).find(|(cyrillic, _)| *cyrillic == c && is_mixed).map(|(_, latin)| latin)
+            let is_mixed = || word(at).contains(|c: char| c.is_ascii_alphabetic());
+            CYRILLIC
+                .chars()
+                .zip(LATIN.chars())
+                .find(|(cyrillic, _)| *cyrillic == c && is_mixed())
+                .map(|(_, latin)| latin)
         };
         let meant = LOOKALIKES.iter().find(|(_, all)| all.contains(c)).map(|(meant, _)| *meant).or_else(letter)?;
         let meant = if meant == ' ' { "a space".to_owned() } else { format!("`{meant}`") };

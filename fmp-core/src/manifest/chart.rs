@@ -116,7 +116,7 @@ pub struct Shipped {
 /// Reads manifests as `kubectl apply --namespace NAMESPACE` does. This suits files that the user did not write and can't correct.
 ///
 /// # Errors
-/// All mistakes in the objects. They show no lines of the files, because these may contain Secrets.
+/// All mistakes in the objects.
 pub fn parse_in_namespace(files: &[ManifestFile], namespace: &str) -> Result<Shipped, BadManifests> {
     let release = Release { name: String::new(), namespace: namespace.to_owned() };
     let mut collector = Collector::new(Dialect::Rendered);
@@ -140,7 +140,7 @@ pub fn parse_in_namespace(files: &[ManifestFile], namespace: &str) -> Result<Shi
             collector.add(file, document);
         }
     }
-    Ok(Shipped { objects: collector.finish().map_err(BadManifests::without_excerpts)?.objects, ..shipped })
+    Ok(Shipped { objects: collector.finish()?.objects, ..shipped })
 }
 
 /// Splits Helm's output into one file for each template.
@@ -179,7 +179,7 @@ fn check_equal(document: &Document, other: Option<&Tree>) -> Result<(), Fault> {
         format!("{} is different each time the chart is rendered: {}", subject(&document.tree), paths.join(", "));
     let help = "the chart makes a random value, a certificate or a time, and `lookup` finds nothing. Set the value in values.yaml. \
                 For a password or a key, let the chart use an existing Secret, and put that into a file encrypted with SOPS";
-    Err(Fault::new(message, document.place.clone(), "this object", help))
+    Err(Fault::new(message, document.place.clone(), help))
 }
 
 fn differences(one: &Tree, other: Option<&Tree>, path: &mut FieldPath, found: &mut Vec<String>) {
@@ -232,7 +232,7 @@ fn adapt_hook(release: &Release, digest: Digest, Document { tree, place, .. }: &
         _ => "FMP runs only Jobs as hooks",
     };
     let message = format!("{} is a hook for {}: {why}", subject(tree), Vec::from_iter(all).join(", "));
-    Err(Fault::new(message, place.clone(), "this hook", "switch the hook off in values.yaml, or change its template"))
+    Err(Fault::new(message, place.clone(), "switch the hook off in values.yaml, or change its template"))
 }
 
 /// Puts an object into the release's namespace if it needs one and names none, and removes a namespace that it can't have. `scopes`

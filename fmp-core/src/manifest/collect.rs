@@ -2,21 +2,15 @@
 
 use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
-use miette::NamedSource;
-
 use super::{
     BadManifest, BadManifests, CRD, Fault, Folder, ManifestFile, Place, SECRET, names,
     origin::{LineNumbers, Origin, Origins},
     place,
-    sops::{ONLY_VALUES, SecretValues},
+    sops::{self, ONLY_VALUES, SecretValues},
     word,
     yaml::{self, Dialect, Document},
 };
-use crate::{
-    resource::Object,
-    shortened::{self, Shortened},
-    tree::Tree,
-};
+use crate::{Secret, resource::Object, shortened::Shortened, tree::Tree};
 
 /// An object, with its place in a file.
 struct LocatedObject<'f> {
@@ -33,7 +27,7 @@ pub(super) struct Collector<'f> {
     scopes: BTreeMap<String, bool>,
     bad: Vec<BadManifest>,
     /// The texts of files with problems. All problems with a file share its text.
-    texts: BTreeMap<&'f str, Arc<str>>,
+    texts: BTreeMap<&'f str, Arc<Secret>>,
     /// The names of the files that contain no object.
     empty: Vec<String>,
 }
@@ -60,11 +54,9 @@ impl<'f> Collector<'f> {
         documents
     }
 
-    pub(super) fn report(&mut self, file: &'f ManifestFile, mut fault: Fault) {
-        let text = self.texts.entry(&file.name).or_insert_with(|| file.text.as_str().into()).clone();
-        let (message, is_line_shown) = shortened::message(&fault.message, &text, fault.place.start);
-        fault.message = message;
-        self.bad.push(BadManifest { source: NamedSource::new(&file.name, text), fault, is_line_shown });
+    pub(super) fn report(&mut self, file: &'f ManifestFile, fault: Fault) {
+        let text = self.texts.entry(&file.name).or_insert_with(|| Secret::new(file.text.as_str()).into()).clone();
+        self.bad.push(BadManifest { file: file.name.clone(), text, fault });
     }
 
     /// Adds an object that a plan may show in full.
@@ -78,7 +70,11 @@ impl<'f> Collector<'f> {
                         "refer to an existing Secret instead, and put that into a folder of manifests, encrypted with SOPS"
                     }
                 };
-                self.report(file, Fault::new(message, document.place, "this object", help));
+                self.report(file, Fault::new(message, document.place, help));
+            }
+            Ok(object) if sops::has_ciphertext(&object) => {
+                let message = format!("{} has a value that SOPS has encrypted", object.key);
+                self.report(file, Fault::new(message, document.place, sops::ONLY_SECRETS));
             }
             object => self.insert(file, document, object),
         }
@@ -115,8 +111,8 @@ impl<'f> Collector<'f> {
             }
         }
         if !self.bad.is_empty() {
-            // Problems are grouped by their label, which is the same for all problems of one kind.
-            let shortened = Shortened::new(&self.bad, |bad| bad.fault.label.clone());
+            // Problems are grouped by the beginning of their advice, which is the same for all problems of one kind.
+            let shortened = Shortened::new(&self.bad, |bad| bad.fault.help.split(' ').take(3).collect::<String>());
             return Err(BadManifests { list: self.bad, shortened });
         }
         let is_rendered = self.dialect == Dialect::Rendered;
@@ -155,18 +151,18 @@ fn namespace_fault(placed: &LocatedObject<'_>, scopes: &BTreeMap<String, bool>) 
 
 fn missing_namespace_fault(kind: &str, name: &str, at: &Range<usize>) -> Fault {
     let help = "write the namespace that it belongs to, even if it is `default`";
-    Fault::new(format!("{kind} {name} has no `metadata.namespace`"), at.clone(), "this object", help)
+    Fault::new(format!("{kind} {name} has no `metadata.namespace`"), at.clone(), help)
 }
 
 fn forbidden_namespace_fault(kind: &str, name: &str, at: &Range<usize>) -> Fault {
     let message = format!("{kind} {name} can't be in a namespace");
-    Fault::new(message, at.clone(), "this object", "remove `metadata.namespace`")
+    Fault::new(message, at.clone(), "remove `metadata.namespace`")
 }
 
 fn duplicate_object_fault(first: &LocatedObject<'_>, place: Range<usize>) -> Fault {
-    let line = first.file.text[..first.place.start].matches('\n').count() + 1;
+    let line = first.lines.line;
     let message = format!("{} is written twice", first.object.key);
-    Fault::new(message, place, "again", &format!("the first one is in {} at line {line}: keep one", first.file.name))
+    Fault::new(message, place, &format!("the first one is in {} at line {line}: keep one", first.file.name))
 }
 
 /// The objects in a YAML document. A document of the kind `List`, or of a kind such as `RoleList`, contains several objects.
@@ -190,7 +186,7 @@ fn items(Document { tree, place, lines }: Document) -> Vec<Document> {
 }
 
 pub(super) fn object(tree: &Tree, at: &Range<usize>) -> Result<Object, Fault> {
-    let fault = |message: String, help: &str| Fault::new(message, at.clone(), "this object", help);
+    let fault = |message: String, help: &str| Fault::new(message, at.clone(), help);
     let text = |keys: &[&str]| tree.at(keys.iter().copied()).and_then(Tree::text).filter(|text| !text.is_empty());
     let needed = |keys: &[&str]| {
         let missing = || fault(format!("`{}` is missing", keys.join(".")), "every object needs it");

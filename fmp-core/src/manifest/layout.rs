@@ -49,7 +49,7 @@ pub(crate) type Manifests = BTreeMap<String, Manifest>;
 /// # Panics
 /// If a file contains no valid manifest. Tests read each file.
 pub(crate) fn shipped(files: &[&str]) -> Manifests {
-    let read = |text: &&str| read(text).unwrap_or_else(|fault| panic!("{}: {}", fault.message, fault.label));
+    let read = |text: &&str| read(text).unwrap_or_else(|fault| panic!("{}: {}", fault.message, fault.help));
     files.iter().flat_map(read).map(|manifest| (manifest.key.clone(), manifest)).collect()
 }
 

@@ -8,6 +8,7 @@ mod collect;
 pub mod jobs;
 mod kind;
 pub(crate) mod layout;
+mod limits;
 mod names;
 mod origin;
 mod path;
@@ -27,14 +28,20 @@ use std::{collections::BTreeMap, fmt, ops::Range, sync::Arc};
 pub use kind::{
     CRD, ENDPOINTS, Place, SECRET, SLICE, is_foreign, is_of_component, is_workload, list_path, own, place, word,
 };
-use miette::{Diagnostic, LabeledSpan, NamedSource, SourceCode};
+use miette::Diagnostic;
 pub use origin::Origins;
 pub use path::{FieldPath, PathPart};
 pub use pods::images_for_operator;
 pub use unread::{Unread, Unused};
 
 use self::{collect::Collector, yaml::Dialect};
-use crate::{resource::Object, shortened::Shortened, tree::Tree};
+use crate::{
+    Secret,
+    resource::Object,
+    shortened::{self, Shortened},
+    text::line_and_column,
+    tree::Tree,
+};
 
 /// The annotation with the digest of the manifest from which an object was made.
 pub const DIGEST: &str = "fmp.io/digest";
@@ -86,27 +93,27 @@ pub struct BadManifests {
     shortened: Shortened,
 }
 
-/// One problem with a file in a folder of manifests.
+/// One problem with a file in a folder of manifests. It names the file and the line, and shows no value: any of them may be a
+/// password.
 #[derive(Debug)]
 pub struct BadManifest {
-    source: NamedSource<Arc<str>>,
+    file: String,
+    /// The content of the file. Only problems that are shown count its lines.
+    text: Arc<Secret>,
     fault: Fault,
-    /// Whether the line with the problem is short enough to be shown.
-    is_line_shown: bool,
 }
 
-/// What is wrong in a file, at which place, and how the user can correct it.
+/// What is wrong in a file, at which place, and how the user can correct it. The texts may quote names and keys, but no values.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Fault {
     message: String,
     place: Range<usize>,
-    label: String,
     help: String,
 }
 
 impl Fault {
-    fn new(message: String, place: Range<usize>, label: &str, help: &str) -> Self {
-        Self { message, place, label: label.to_owned(), help: help.to_owned() }
+    fn new(message: impl Into<String>, place: Range<usize>, help: &str) -> Self {
+        Self { message: message.into(), place, help: help.to_owned() }
     }
 }
 
@@ -205,16 +212,6 @@ impl BadManifests {
     pub fn iter(&self) -> impl ExactSizeIterator<Item = &BadManifest> {
         self.list.iter()
     }
-
-    /// Names the file and the line of each problem instead of showing the lines, which may contain secrets.
-    fn without_excerpts(mut self) -> Self {
-        for BadManifest { source, fault, is_line_shown } in &mut self.list {
-            let line = source.inner().bytes().take(fault.place.start).filter(|byte| *byte == b'\n').count() + 1;
-            fault.message = format!("{}:{line}: {}", source.name(), fault.message);
-            *is_line_shown = false;
-        }
-        self
-    }
 }
 
 impl fmt::Display for BadManifests {
@@ -234,24 +231,16 @@ impl Diagnostic for BadManifests {
 
 impl fmt::Display for BadManifest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.fault.message)
+        let text = str::from_utf8(self.text.expose()).unwrap_or_default();
+        let (line, column) = line_and_column(text, self.fault.place.start);
+        write!(f, "{}:{line}:{column}: {}", self.file, shortened::cut(&self.fault.message))
     }
 }
 
 impl std::error::Error for BadManifest {}
 
 impl Diagnostic for BadManifest {
-    fn source_code(&self) -> Option<&dyn SourceCode> {
-        Some(&self.source)
-    }
-
     fn help<'a>(&'a self) -> Option<Box<dyn fmt::Display + 'a>> {
         Some(Box::new(&self.fault.help))
-    }
-
-    fn labels(&self) -> Option<Box<dyn Iterator<Item = LabeledSpan> + '_>> {
-        let Fault { place, label, .. } = &self.fault;
-        let label = || LabeledSpan::new_with_span(Some(label.clone()), place.clone());
-        self.is_line_shown.then(|| Box::new([label()].into_iter()) as Box<dyn Iterator<Item = _>>)
     }
 }

@@ -14,7 +14,7 @@ use super::{
     path::FieldPath,
     yaml::{self, Dialect},
 };
-use crate::{Digest, Secret, tree::Tree};
+use crate::{Digest, Secret, resource::Object, tree::Tree};
 
 /// The beginning of a mark. A digest and `@` follow.
 pub const MARK: &str = "@encrypted ";
@@ -26,6 +26,11 @@ pub const VALUES: &str = "fmp.io/encrypted-values";
 const ENCRYPTED: &str = "ENC[AES256_GCM,";
 
 pub(super) const ONLY_VALUES: &str = "encrypt the file with `sops encrypt --encrypted-regex '^(data|stringData)$'`";
+
+/// The advice for encrypted input of a chart or a kustomization.
+#[doc(hidden)]
+pub const ONLY_SECRETS: &str = "FMP decrypts only Secrets in folders of plain manifests, because plans show all other objects. \
+                                Put the value into such a Secret, and refer to it by its name";
 
 /// The values for the marks in manifests, in base64, by the digest in the mark.
 pub type SecretValues = BTreeMap<Digest, Secret>;
@@ -47,6 +52,11 @@ pub fn is_encrypted(text: &str) -> bool {
     text.contains(ENCRYPTED) && has_metadata()
 }
 
+/// Whether a pod would get an encrypted value in the place of a password. An operator may decrypt objects of its own kinds.
+pub(super) fn has_ciphertext(object: &Object) -> bool {
+    !super::is_foreign(object.kind()) && object.manifest.text.contains(&format!(" \"{ENCRYPTED}"))
+}
+
 /// Adds the Secrets of a file to `collector`, and their values to `values`.
 pub(super) fn add<'f>(
     collector: &mut Collector<'f>,
@@ -57,12 +67,7 @@ pub(super) fn add<'f>(
     // These faults are dropped, because they may quote a value.
     let (decrypted, faults) = yaml::documents(str::from_utf8(content.expose()).unwrap_or_default(), Dialect::Rendered);
     if !faults.is_empty() || documents.len() != decrypted.len() {
-        let fault = Fault::new(
-            "the decrypted file is no manifest".to_owned(),
-            0..0,
-            "this file",
-            "correct it with `sops edit`",
-        );
+        let fault = Fault::new("the decrypted file is no manifest".to_owned(), 0..0, "correct it with `sops edit`");
         return collector.report(file, fault);
     }
     for (mut document, decrypted) in documents.into_iter().zip(decrypted) {
@@ -71,7 +76,7 @@ pub(super) fn add<'f>(
                 document.tree = tree;
                 collector.add_encrypted(file, document);
             }
-            Err((message, help)) => collector.report(file, Fault::new(message, document.place, "this object", help)),
+            Err((message, help)) => collector.report(file, Fault::new(message, document.place, help)),
         }
     }
 }

@@ -92,17 +92,16 @@ fn all_mistakes_in_one_object_are_reported_at_once() {
     let bad = parse(&[file(&config_map("country: NO, answer: yes, port: 0800"))]).unwrap_err();
     let found: Vec<(String, &str)> = bad.iter().map(|bad| (bad.to_string(), bad.fault.help.as_str())).collect();
     assert_eq!(found.len(), 3, "{found:?}");
-    assert_eq!(found[2].0, "`0800` is a number, which loses its first zero");
-    assert_eq!(found[2].1, "write `\"0800\"` for the text, or `800` for the number");
+    assert_eq!(found[2].0, "manifests/a.yaml:4:40: this is a number, which loses its first zero");
 }
 
 /// Programs write JSON without line breaks.
 #[test]
-fn a_very_long_line_is_not_shown() {
-    let text = format!("{{\"kind\": \"ConfigMap\", \"data\": {{\"a\": \"{}\", \"b\": yes}}}}", "x".repeat(5_000));
+fn a_place_in_a_very_long_line_is_found() {
+    let text = format!("{{\"kind\": \"ConfigMap\", \"data\": {{\"a\": \"{}\", \"b\": yes}}}}", "ü".repeat(5_000));
     let bad = parse(&[file(&text)]).unwrap_err();
     let only = bad.iter().next().unwrap();
-    assert!(only.to_string().ends_with("and a text in YAML 1.2 (line 1, column 5046)"), "{only}");
+    assert!(only.to_string().starts_with("manifests/a.yaml:1:5046: "), "{only}");
     assert!(only.labels().is_none());
 }
 
@@ -148,7 +147,10 @@ fn objects_follow_the_scope_of_a_kind_in_the_same_folder() {
 fn values_with_another_meaning_in_yaml_1_1_are_refused() {
     let with = |data: &str| format!("apiVersion: v1\nkind: ConfigMap\nmetadata: {{name: a, namespace: b}}\n{data}\n");
     let (message, place) = refusal(&with("mode: 0400"));
-    assert_eq!((message.as_str(), &*place), ("`0400` is octal in YAML 1.1 and decimal in YAML 1.2", "0400"));
+    assert_eq!(
+        (message.as_str(), &*place),
+        ("a number that begins with 0 is octal in YAML 1.1 and decimal in YAML 1.2", "0400")
+    );
     assert_eq!(refusal(&with("x: &x {y: 1}\ndata: {<<: *x}")).1, "<<");
     for fine in ["mode: 0o400", "mode: 0", "mode: 0.5", "mode: '0400'", "data: {'<<': x}"] {
         assert_eq!(keys(&with(fine)), ["ConfigMap/b/a"], "{fine}");
@@ -184,7 +186,7 @@ fn duplicates_are_reported_with_both_places() {
     let second = ManifestFile { name: "manifests/b.yaml".to_owned(), text: CLASS.to_owned() };
     let bad = parse(&[file(&format!("---\n{CLASS}")), second]).unwrap_err();
     let only = bad.iter().next().unwrap();
-    assert_eq!(only.to_string(), "PriorityClass//high is written twice");
+    assert_eq!(only.to_string(), "manifests/b.yaml:1:1: PriorityClass//high is written twice");
     assert_eq!(only.fault.help, "the first one is in manifests/a.yaml at line 2: keep one");
 }
 

@@ -9,11 +9,13 @@ use std::{
     ops::Range,
 };
 
-use saphyr::{LoadableYamlNode as _, MarkedYaml, Scalar, YamlData};
+use saphyr::{MarkedYaml, Marker, Scalar, ScanError, YamlData, YamlLoader};
+use saphyr_parser::{BufferedInput, Parser, SpannedEventReceiver as _};
 
 use super::{
     Fault,
     layout::{Layout, Lines},
+    limits::{self, Exceeded, Meter},
     origin::LineNumbers,
 };
 use crate::{
@@ -26,6 +28,9 @@ const AMBIGUOUS_WORDS: [&str; 8] = ["y", "yes", "on", "true", "n", "no", "off", 
 
 /// The fields whose lines are not recorded. The schema of a custom kind can have ten thousands of them.
 const LARGE_FIELD: &str = "openAPIV3Schema";
+
+/// The reader notes the position of every character with a multiple of this number. A whole file may be one line.
+const STRIDE: usize = 64;
 
 /// Who has written a text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,11 +52,18 @@ pub(super) struct Document {
 
 /// Reads all documents of a file, except empty ones. Also returns all mistakes. A document with a mistake is left out.
 pub(super) fn documents(text: &str, dialect: Dialect) -> (Vec<Document>, Vec<Fault>) {
-    let nodes = match load(text) {
-        Ok(nodes) => nodes,
-        Err(fault) => return json(text).map_or_else(|| (Vec::new(), vec![fault]), |documents| (documents, Vec::new())),
-    };
+    if let Err(limit) = limits::check_text(text) {
+        return (Vec::new(), vec![limit_fault(limit, 0)]);
+    }
     let reader = Reader { dialect, ..Reader::new(text) };
+    let nodes = match reader.load() {
+        Ok(nodes) => nodes,
+        Err(fault) => {
+            let Some(documents) = json(text) else { return (Vec::new(), vec![fault]) };
+            let (deep, documents): (Vec<_>, _) = documents.into_iter().partition(|it| limits::is_too_deep(&it.tree));
+            return (documents, deep.iter().map(|it| limit_fault(Exceeded::Depth, it.place.start)).collect());
+        }
+    };
     let (mut documents, mut faults) = (Vec::new(), Vec::new());
     for node in &nodes {
         let earlier = faults.len();
@@ -80,18 +92,11 @@ fn line_numbers(first: &MarkedYaml<'_>, value: &MarkedYaml<'_>) -> LineNumbers {
 pub(super) fn layouts(text: &str) -> Result<Vec<Layout>, Fault> {
     let reader = Reader::new(text);
     // FMP's own manifests must follow the same rules as those of users, so `checked` checks them.
-    load(text)?.iter().map(|node| reader.checked(node).and_then(|_| reader.layout(node))).collect()
+    reader.load()?.iter().map(|node| reader.checked(node).and_then(|_| reader.layout(node))).collect()
 }
 
-fn load(text: &str) -> Result<Vec<MarkedYaml<'_>>, Fault> {
-    MarkedYaml::load_from_str(text).map_err(|error| {
-        let (reader, marker) = (Reader::new(text), error.marker());
-        let at = reader.offset(marker.line(), marker.col());
-        // A wrong space at the beginning of a line often becomes an error in the next one.
-        let lines = reader.line_start(marker.line().saturating_sub(1))..reader.line_start(marker.line() + 1);
-        let help = lookalike_in_syntax(&text[lines]).unwrap_or_else(|| "kubectl would not read it either".to_owned());
-        Fault::new(format!("not YAML: {}", error.info()), at..at, "here", &help)
-    })
+fn limit_fault(limit: Exceeded, at: usize) -> Fault {
+    Fault::new(limit.to_string(), at..at, limit.help())
 }
 
 /// Reads a file that consists of JSON objects. Returns `None` for any other text.
@@ -114,15 +119,50 @@ fn json(text: &str) -> Option<Vec<Document>> {
 
 struct Reader<'a> {
     text: &'a str,
-    /// The position in bytes at which each line begins.
+    /// The number of characters before each line.
     lines: Vec<usize>,
+    /// The position in bytes of every [`STRIDE`]th character. Empty if each character is one byte.
+    strides: Vec<usize>,
     dialect: Dialect,
 }
 
 impl<'a> Reader<'a> {
     fn new(text: &'a str) -> Self {
-        let lines = iter::once(0).chain(text.match_indices('\n').map(|(at, _)| at + 1)).collect();
-        Self { text, lines, dialect: Dialect::Written }
+        let ends = text.split_inclusive('\n').scan(0, |count, line| {
+            *count += line.chars().count();
+            Some(*count)
+        });
+        let positions = (!text.is_ascii()).then(|| text.char_indices().step_by(STRIDE).map(|(at, _)| at).collect());
+        Self {
+            text,
+            lines: iter::once(0).chain(ends).collect(),
+            strides: positions.unwrap_or_default(),
+            dialect: Dialect::Written,
+        }
+    }
+
+    /// Parses all documents. The library's own loop is recursive, and has no limit for the depth.
+    fn load(&self) -> Result<Vec<MarkedYaml<'a>>, Fault> {
+        let (mut loader, mut meter) = (YamlLoader::default(), Meter::default());
+        for event in Parser::new(BufferedInput::new(self.text.chars())) {
+            let (event, span) = event.map_err(|error| self.syntax_fault(&error))?;
+            meter.count(&event).map_err(|limit| limit_fault(limit, self.position(span.start)))?;
+            loader.on_event(event, span);
+        }
+        match loader.error() {
+            Some(error) => Err(self.syntax_fault(error)),
+            None => Ok(loader.into_documents()),
+        }
+    }
+
+    fn syntax_fault(&self, error: &ScanError) -> Fault {
+        let (at, line) = (self.position(*error.marker()), error.marker().line());
+        // A wrong space at the beginning of a line often becomes an error in the next one.
+        let lines = &self.text[self.offset(line.saturating_sub(1), 0)..self.offset(line + 1, 0)];
+        let help = lookalike_in_syntax(lines).unwrap_or_else(|| "kubectl would not read it either".to_owned());
+        // The scanner quotes an unexpected character, which may begin a password.
+        let what = error.info().split(": `").next().unwrap_or_default();
+        Fault::new(format!("not YAML: {what}"), at..at, &help)
     }
 
     /// The value of `node`, or its first mistake.
@@ -176,7 +216,7 @@ impl<'a> Reader<'a> {
 
     fn unsupported(&self, what: &str, node: &MarkedYaml<'_>) -> Fault {
         let help = "write what JSON can express: texts, numbers, true, false, null, lists, and maps with texts as keys";
-        Fault::new(format!("a manifest can't contain {what}"), self.place(node), "here", help)
+        Fault::new(format!("a manifest can't contain {what}"), self.place(node), help)
     }
 
     /// The key of a map. kubectl turns a number, `true` and `false` into text
@@ -187,9 +227,7 @@ impl<'a> Reader<'a> {
             YamlData::Value(Scalar::String(name)) => {
                 self.refuse_merge_key(name, key)?;
                 return match lookalike(name).filter(|_| name.starts_with(char::is_whitespace)) {
-                    Some(help) => {
-                        Err(Fault::new("this is not indented by spaces".to_owned(), self.place(key), "here", &help))
-                    }
+                    Some(help) => Err(Fault::new("this is not indented by spaces".to_owned(), self.place(key), &help)),
                     None => Ok(name.to_string()),
                 };
             }
@@ -204,11 +242,11 @@ impl<'a> Reader<'a> {
             return Ok(name);
         }
         let message = format!("kubectl reads the key `{written}` as the number `{name}`");
-        Err(Fault::new(message, place, "not a text", &format!("write `\"{written}\"`")))
+        Err(Fault::new(message, place, &format!("write `\"{written}\"`")))
     }
 
     fn duplicate_key_fault(&self, name: &str, key: &MarkedYaml<'_>) -> Fault {
-        Fault::new(format!("the key `{name}` is written twice"), self.place(key), "again", "remove one of the two")
+        Fault::new(format!("the key `{name}` is written twice"), self.place(key), "remove one of the two")
     }
 
     /// The layout of a value. A map with a single plain value is always on one line, because YAML does not allow
@@ -247,20 +285,20 @@ impl<'a> Reader<'a> {
         if self.dialect == Dialect::Rendered {
             return Ok(Tree::Whole(i64::from_str_radix(written, 8).unwrap_or(value)));
         }
-        let as_text = format!("`\"{written}\"` for the text, or `{value}` for the number");
         let (message, help) = if digits.contains(['8', '9']) {
-            (format!("`{written}` is a number, which loses its first zero"), format!("write {as_text}"))
+            (
+                "this is a number, which loses its first zero",
+                "put a text in quotation marks, or write the number without the zero",
+            )
         } else {
-            let octal = digits.trim_start_matches('0');
-            let message = format!("`{written}` is octal in YAML 1.1 and decimal in YAML 1.2");
-            (message, format!("write `0o{octal}` for the octal number, as modes of files are, {as_text}"))
+            let help = "begin an octal number, such as the mode of a file, with `0o`; put a text in quotation marks";
+            ("a number that begins with 0 is octal in YAML 1.1 and decimal in YAML 1.2", help)
         };
-        Err(Fault::new(message, place, "which of the two?", &help))
+        Err(Fault::new(message, place, help))
     }
 
     /// Refuses the unquoted key `<<`. It merges another map in YAML 1.1, and is an ordinary key in YAML 1.2.
     fn refuse_merge_key(&self, name: &str, key: &MarkedYaml<'_>) -> Result<(), Fault> {
-        // This check comes first, because `place` takes time in a long line.
         if name != "<<" {
             return Ok(());
         }
@@ -269,7 +307,7 @@ impl<'a> Reader<'a> {
             return Ok(());
         }
         let message = "`<<` merges a map in YAML 1.1 and is a field in YAML 1.2".to_owned();
-        Err(Fault::new(message, place, "here", "write the fields out"))
+        Err(Fault::new(message, place, "write the fields out"))
     }
 
     /// A text. A text without quotation marks is refused if it is true or false in YAML 1.1.
@@ -283,29 +321,32 @@ impl<'a> Reader<'a> {
             if self.dialect == Dialect::Rendered {
                 return Ok(Tree::Bool(AMBIGUOUS_WORDS[..4].iter().any(|word| word.eq_ignore_ascii_case(text))));
             }
-            let message = format!("`{text}` is true or false in YAML 1.1 and a text in YAML 1.2");
-            let help = format!("write `\"{text}\"` for the text, or `true` or `false`");
-            return Err(Fault::new(message, place, "which of the two?", &help));
+            let message = "this word is true or false in YAML 1.1 and a text in YAML 1.2";
+            let help = "put a text in quotation marks, or write `true` or `false`";
+            return Err(Fault::new(message, place, help));
         }
         Ok(Tree::Text(text.to_owned()))
     }
 
     /// The place of the node's first line, in bytes.
     fn place(&self, node: &MarkedYaml<'_>) -> Range<usize> {
-        let (start, end) = (node.span.start, node.span.end);
-        let from = self.offset(start.line(), start.col());
-        let to = self.offset(end.line(), end.col());
-        let line = self.text[from..].find('\n').map_or(self.text.len(), |length| from + length);
-        from..to.clamp(from, line)
+        let from = self.position(node.span.start);
+        let to = self.position(node.span.end).max(from);
+        from..self.text[from..to].find('\n').map_or(to, |length| from + length)
+    }
+
+    fn position(&self, marker: Marker) -> usize {
+        self.offset(marker.line(), marker.col())
     }
 
     /// The position in bytes of a character. `line` is counted from 1. `column` is counted in characters from 0.
     fn offset(&self, line: usize, column: usize) -> usize {
-        let start = self.line_start(line);
-        self.text[start..].char_indices().nth(column).map_or(self.text.len(), |(at, _)| start + at)
-    }
-
-    fn line_start(&self, line: usize) -> usize {
-        self.lines.get(line.saturating_sub(1)).copied().unwrap_or(self.text.len())
+        let end = self.text.len();
+        let character = self.lines.get(line.saturating_sub(1)).map_or(end, |start| start + column);
+        if self.strides.is_empty() {
+            return character.min(end);
+        }
+        let start = self.strides.get(character / STRIDE).copied().unwrap_or(end);
+        self.text[start..].char_indices().nth(character % STRIDE).map_or(end, |(at, _)| start + at)
     }
 }

@@ -205,7 +205,7 @@ pub fn images(description: &str, sums: &str) -> Result<BTreeMap<String, Archived
 fn read(description: &str) -> Result<RawArchive, ArchiveError> {
     let raw: RawArchive = toml::from_str(description).map_err(|error| {
         let at = error.span().map_or(description.len(), |span| span.start);
-        let line = 1 + description[..at.min(description.len())].matches('\n').count();
+        let (line, _) = crate::text::line_and_column(description, at);
         ArchiveError::Description { line, message: error.message().to_owned() }
     })?;
     let found = *raw.schema.get_ref();

@@ -239,7 +239,7 @@ fn shared_directory(Directories { containerd, etcd, kubelet }: &Directories) -> 
 /// The number of the line in `text` with the error, counted from 1.
 fn line_number(text: &str, error: &toml::de::Error) -> usize {
     let start = error.span().map_or(text.len(), |span| span.start);
-    1 + text[..start.min(text.len())].matches('\n').count()
+    crate::text::line_and_column(text, start).0
 }
 
 /// A hint for the error message if the line with the error has a lookalike character. Empty otherwise.

@@ -22,7 +22,7 @@ fn decrypted(encrypted: &str, plain: &str) -> Result<Folder, Vec<String>> {
 #[expect(clippy::needless_pass_by_value, reason = "it is an argument of `map_err`")]
 fn messages(bad: BadManifests) -> Vec<String> {
     assert!(!format!("{bad:?}").contains("canary"), "{bad:?}");
-    bad.iter().map(ToString::to_string).collect()
+    bad.iter().map(|bad| bad.fault.message.clone()).collect()
 }
 
 fn find<'f>(folder: &'f Folder, key: &str) -> &'f Object {
