@@ -6,6 +6,7 @@ use fmp_core::{
     bundle::Lock,
     check,
     observed::{Fact, Observation},
+    resource::Object,
     role::{self, paths},
     spec::{Dns, Role, SettingsVersion, Spec},
     upgrade::Route,
@@ -64,12 +65,25 @@ pub fn add_requirements(questions: &mut Questions, spec: &Spec) {
 /// Asks the API whether it would accept the user's manifests that differ from their objects, and adds its answers to `observed`. Sends
 /// nothing if all of them are in sync.
 pub async fn add_dry_runs(providers: &[Arc<dyn Provider>], spec: &Spec, observed: &mut Observation) {
-    let objects = fmp_plan::dry_run::candidates(spec, observed);
+    try_objects(providers, &fmp_plan::dry_run::candidates(spec, observed), observed).await;
+}
+
+/// Like [`add_dry_runs`], for the next plan on a route, and with the objects of FMP's components.
+pub async fn add_dry_runs_on_route(
+    providers: &[Arc<dyn Provider>],
+    spec: &Spec,
+    route: &Route,
+    observed: &mut Observation,
+) {
+    try_objects(providers, &fmp_plan::dry_run::candidates_on_route(spec, route, observed), observed).await;
+}
+
+async fn try_objects(providers: &[Arc<dyn Provider>], objects: &[Object], observed: &mut Observation) {
     let mut mains = observed.api.known().into_iter().flat_map(|api| &api.ready);
     let Some((main, _)) = mains.find(|(_, ready)| **ready == Fact::Known(true) && !objects.is_empty()) else { return };
     let main = main.clone();
     for provider in providers {
-        observed.details.dry_runs.extend(provider.dry_run(&main, &objects).await);
+        observed.details.dry_runs.extend(provider.dry_run(&main, objects).await);
     }
 }
 

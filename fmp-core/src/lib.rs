@@ -49,6 +49,8 @@ pub mod resource;
 pub mod role;
 pub mod secret;
 mod shortened;
+#[doc(hidden)]
+pub mod sources;
 pub mod spec;
 pub mod text;
 pub mod tree;

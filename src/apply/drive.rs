@@ -158,7 +158,7 @@ impl<'a, 'o> Driver<'a, 'o> {
         if !unfit.is_empty() {
             return Err(ApplyError::Unfit(unfit));
         }
-        observe::add_dry_runs(self.providers, spec, &mut observed).await;
+        observe::add_dry_runs_on_route(self.providers, spec, route, &mut observed).await;
         let unread = self.options.unread.clone();
         let unread = match (self.options.newer_files)(&observed) {
             Some(until) => unread.until_newer(until),

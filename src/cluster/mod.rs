@@ -171,7 +171,7 @@ impl Cluster {
             }
         }
         let mut observed = observe::observe_in_detail(providers, &Context::default(), &questions).await;
-        observe::add_dry_runs(providers, &self.spec, &mut observed).await;
+        observe::add_dry_runs_on_route(providers, &self.spec, self.route()?, &mut observed).await;
         Ok(observed)
     }
 

@@ -95,7 +95,10 @@ fn check_objects(objects: &[Object], report: &mut Report) {
     let is_hook = |object: &&Object| manifest::annotation(&object.tree(), "helm.sh/hook").is_some();
     let hooks: Vec<String> = objects.iter().filter(is_hook).map(short_name).collect();
     if !hooks.is_empty() {
-        report.notes.push(format!("hooks of Helm are applied together with all other objects: {}", listed(hooks)));
+        report.notes.push(format!(
+            "Jobs among these hooks of Helm run at their events, as those of a chart: {}",
+            listed(hooks)
+        ));
     }
 }
 

@@ -7,8 +7,8 @@ use super::{CLUSTER, finding};
 use crate::{
     Finding, Severity,
     paths::LOCAL_CLASS,
-    platform::Platform,
     resource::Object,
+    sources,
     spec::{Ingress, Spec, Volumes},
     tree::Tree,
 };
@@ -22,8 +22,7 @@ const MAX_NAMED_OBJECTS: usize = 3;
 /// Returns a finding for each need that is not met. The findings are warnings, because a program that FMP does not know may meet
 /// the need.
 pub(super) fn needs(spec: &Spec) -> Vec<Finding> {
-    let own = spec.components.manifests.values().flat_map(|bundled| bundled.objects.iter().cloned());
-    let all = own.chain(spec.platform.iter().flat_map(Platform::objects));
+    let all = sources::of(spec).into_iter().flat_map(|source| source.objects);
     let objects: Vec<(Object, Tree)> = all.map(|object| (object.clone(), object.tree())).collect();
     [claims(spec, &objects), shared_claims(spec, &objects), ingresses(spec, &objects)].into_iter().flatten().collect()
 }

@@ -84,7 +84,11 @@ pub fn parse(release: &Release, folder: &str, outputs: [&str; 2]) -> Result<Fold
     let digest = Digest::of(trees().map(Tree::line).collect::<String>());
     let mut others = others.iter().map(|(_, document)| &document.tree);
     for (file, mut document) in documents {
-        let adapted = check_equal(&document, others.next()).and_then(|()| adapt_hook(release, digest, &mut document));
+        let adapted = check_equal(&document, others.next()).and_then(|()| {
+            let help = "switch the hook off in values.yaml, or change its template";
+            adapt_hook(&release.name, digest, &mut document.tree)
+                .map_err(|why| Fault::new(why, document.place.clone(), help))
+        });
         set_namespace(release, &scopes, &mut document.tree);
         match adapted {
             Ok(()) => collector.add(file, document),
@@ -205,12 +209,17 @@ fn events(tree: &Tree) -> BTreeSet<&str> {
     annotation(tree, HELM_HOOK).into_iter().flat_map(|events| events.split(',')).map(str::trim).collect()
 }
 
+/// Whether Helm creates an object before the other objects of its chart.
+pub(crate) fn is_early_hook(tree: &Tree) -> bool {
+    events(tree).iter().any(|event| event.starts_with("pre-"))
+}
+
 fn is_test(tree: &Tree) -> bool {
     events(tree).first().is_some_and(|event| event.starts_with("test"))
 }
 
-/// Marks a Job that is a hook, and refuses hooks that FMP can't run.
-fn adapt_hook(release: &Release, digest: Digest, Document { tree, place, .. }: &mut Document) -> Result<(), Fault> {
+/// Marks a Job that is a hook, or says why FMP can't run a hook. `digest` changes with each upgrade of the release.
+pub(crate) fn adapt_hook(release: &str, digest: Digest, tree: &mut Tree) -> Result<(), String> {
     let all = events(tree);
     let kind = tree.get("kind").and_then(Tree::text).unwrap_or_default();
     // To FMP a rollback is an upgrade to an earlier chart.
@@ -223,7 +232,7 @@ fn adapt_hook(release: &Release, digest: Digest, Document { tree, place, .. }: &
         _ if KINDS_OF_RIGHTS.contains(&kind) => return Ok(()),
         "Job" if before == 0 || before == own.len() => {
             let events = own.join(",");
-            annotate(tree, [(HOOK, events), (RELEASE, release.name.clone()), (CHART_DIGEST, digest.to_string())]);
+            annotate(tree, [(HOOK, events), (RELEASE, release.to_owned()), (CHART_DIGEST, digest.to_string())]);
             // The Job has to stay until FMP has seen its end.
             FieldPath::from(["spec", "ttlSecondsAfterFinished"]).set(tree, None);
             return Ok(());
@@ -231,8 +240,7 @@ fn adapt_hook(release: &Release, digest: Digest, Document { tree, place, .. }: &
         "Job" => "FMP runs a Job either before the other objects or after them",
         _ => "FMP runs only Jobs as hooks",
     };
-    let message = format!("{} is a hook for {}: {why}", subject(tree), Vec::from_iter(all).join(", "));
-    Err(Fault::new(message, place.clone(), "switch the hook off in values.yaml, or change its template"))
+    Err(format!("{} is a hook for {}: {why}", subject(tree), Vec::from_iter(all).join(", ")))
 }
 
 /// Puts an object into the release's namespace if it needs one and names none, and removes a namespace that it can't have. `scopes`

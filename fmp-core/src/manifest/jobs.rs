@@ -19,6 +19,18 @@ pub const JOB_RECORD: &str = "ConfigMap/kube-system/fmp-job.";
 /// The beginning of the keys of records which say that a chart was installed completely.
 pub(crate) const RELEASE_RECORD: &str = "ConfigMap/kube-system/fmp-chart.";
 
+/// The beginning of the keys of records which say that FMP has begun to install a release.
+pub(crate) const INSTALL_RECORD: &str = "ConfigMap/kube-system/fmp-install.";
+
+/// The beginning of the keys of records which say that the workloads of a release existed before its records.
+pub(crate) const ADOPTION_RECORD: &str = "ConfigMap/kube-system/fmp-adopted.";
+
+/// Whether the object with this key is the record of a Job or of a release.
+#[doc(hidden)]
+pub fn is_record(key: &str) -> bool {
+    [JOB_RECORD, RELEASE_RECORD, INSTALL_RECORD, ADOPTION_RECORD].iter().any(|prefix| key.starts_with(prefix))
+}
+
 /// A Job that runs when its chart is installed or upgraded ([hooks](https://helm.sh/docs/topics/charts_hooks/)).
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -67,7 +79,7 @@ pub fn recorded_job(record: &Object) -> Option<(String, String)> {
 }
 
 /// A `ConfigMap` in kube-system. Clusters store the digest of its manifest.
-pub(super) fn record<const N: usize>(key: &str, data: [(&str, &str); N]) -> Object {
+pub(crate) fn record<const N: usize>(key: &str, data: [(&str, &str); N]) -> Object {
     let name = key.rsplit('/').next().unwrap_or(key);
     let texts = |pairs: &[(&str, &str)]| -> BTreeMap<_, _> {
         pairs.iter().map(|(key, value)| ((*key).to_owned(), Tree::Text((*value).to_owned()))).collect()

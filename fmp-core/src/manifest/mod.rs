@@ -14,6 +14,8 @@ mod origin;
 mod path;
 #[doc(hidden)]
 pub mod pods;
+#[doc(hidden)]
+pub mod relations;
 pub mod schema;
 #[doc(hidden)]
 pub mod selector;

@@ -52,7 +52,7 @@ pub const RESOLVER: &str = include_str!("data/resolver.sh");
 pub use crate::paths;
 use crate::{
     Digest, NodeName,
-    bundle::Lock,
+    bundle::{Kind, Lock},
     graph::{Builder, Desired},
     host_program::RELAY_NAME,
     manifest,
@@ -60,7 +60,7 @@ use crate::{
     node::{MachineKind, Role},
     observed::{Fact, Observed},
     paths::key,
-    resource::{Resource, ResourceId},
+    resource::{Object, Resource, ResourceId},
     spec::{NetworkMode, Node, Spec},
 };
 
@@ -142,6 +142,17 @@ pub fn questions_graph(spec: &Spec, lock: &Lock) -> Result<Desired, LowerError> 
     Ok(lowered.desired)
 }
 
+/// The objects of the API that FMP's components and all sources bring. This takes less time than [`lower`].
+///
+/// # Errors
+/// If the bundle lacks an image.
+#[doc(hidden)]
+pub fn wanted_objects(spec: &Spec, lock: &Lock) -> Result<Vec<Object>, LowerError> {
+    let own = components::all(spec, &components::Images::read(spec, lock, &[])?).into_iter();
+    let own = own.flat_map(|Component { prerequisites, workloads }| prerequisites.into_iter().chain(workloads));
+    Ok(own.chain(components::user_objects(spec)).collect())
+}
+
 /// The names of the programs and images in `lock` that a cluster with this specification uses.
 ///
 /// # Errors
@@ -149,7 +160,9 @@ pub fn questions_graph(spec: &Spec, lock: &Lock) -> Result<Desired, LowerError> 
 pub fn used(spec: &Spec, lock: &Lock) -> Result<BTreeSet<String>, LowerError> {
     let graph = questions_graph(spec, lock)?;
     let content: BTreeSet<Digest> = graph.iter().filter_map(|(_, _, resource)| content(resource)).collect();
-    let used = lock.entries().filter(|entry| content.contains(&entry.digest));
+    let of_charts = rendered_images(spec);
+    let is_of_chart = |kind: &Kind| matches!(kind, Kind::Image(reference) if of_charts.contains(reference));
+    let used = lock.entries().filter(|entry| content.contains(&entry.digest) || is_of_chart(&entry.kind));
     Ok(used.map(|entry| entry.name.to_string()).collect())
 }
 

@@ -55,6 +55,10 @@ const CONSENTS: &[Word] = &[
         about: "etcd's data is lost on all main nodes, and with it all objects of the API; FMP starts an empty etcd. The \
                 plan says the name",
     },
+    Word {
+        word: "lose-value NAMESPACE/SECRET/KEY",
+        about: "a random value that FMP has generated is removed from its Secret or overwritten; it exists nowhere else",
+    },
     Word { word: "outage NODE", about: "what only this node provides is unavailable for a while" },
     Word {
         word: "replace KIND/NAMESPACE/NAME",
@@ -83,6 +87,11 @@ fn problem(consent: &Spanned<String>, nodes: &[&str]) -> Option<Problem> {
         "lose-changes" | "lose-etcd" => {
             let help = format!("write `{word} NAME`, with the name in the plan: `{word} 0123456789ab-1`");
             if is_etcd(subject) { None } else { bad(format!("`{text}` names no etcd"), None, help) }
+        }
+        "lose-value" => {
+            let is_key = subject.split('/').count() == 3 && !subject.split('/').any(str::is_empty);
+            let help = "write `lose-value NAMESPACE/SECRET/KEY`, as the plan shows it".to_owned();
+            if is_key { None } else { bad(format!("`{text}` names no key of a Secret"), None, help) }
         }
         "change" => {
             let known = || consents_to_changes().into_iter().filter(|known| known.starts_with("change "));

@@ -1,10 +1,12 @@
 //! A specification for earlier versions of Kubernetes than `cluster.toml` names, as the hops of an upgrade need it.
 
+use std::collections::BTreeSet;
+
 use super::{
     Spec, apiserver_flags, gates,
     kubelet_fields::{FIELDS_OF_FEATURES, NEW_FIELDS},
 };
-use crate::{KubeVersion, tree::Tree};
+use crate::{KubeVersion, platform::Platform, tree::Tree};
 
 impl Spec {
     /// The version of the kubelets and of kube-proxy.
@@ -29,7 +31,29 @@ impl Spec {
             fields.retain(|name, value| !without_gate.contains(&name.as_str()) || *value == Tree::Bool(false));
             fields.retain(|name, _| NEW_FIELDS.iter().all(|(new, first)| new != name || *first <= kubelets.minor));
         }
+        spec.use_earlier_charts();
         spec
+    }
+
+    /// Gives each chart the objects that it makes for this specification's version of Kubernetes.
+    fn use_earlier_charts(&mut self) {
+        let (earlier, version) = (self.origins.earlier.clone(), self.kubernetes);
+        for ((_, name), objects) in earlier.iter().filter(|((own, _), _)| *own == version) {
+            let Some(mut folder) = self.components.manifests.remove(name) else { continue };
+            let platform = self.platform.as_ref().map(Platform::objects).unwrap_or_default();
+            let others = self.components.manifests.values().flat_map(|other| &other.objects).chain(&platform);
+            let taken: BTreeSet<&String> = others.map(|object| &object.key).collect();
+            match objects {
+                Some(objects) => {
+                    folder.objects = objects.iter().filter(|own| !taken.contains(&own.key)).cloned().collect();
+                }
+                None => self.origins.doubt(
+                    name,
+                    format!("the upgrade goes on: {} can't be rendered for Kubernetes {version}", folder.path),
+                ),
+            }
+            self.components.manifests.insert(name.clone(), folder);
+        }
     }
 }
 

@@ -45,7 +45,7 @@ use etcd::removal_obstacle;
 pub(crate) use etcd::{Joining, member_facts, notes::ETCD_NOTE};
 pub(crate) use node_object::release_waiting_nodes;
 use objects::known_api;
-pub(crate) use objects::pending_manifest;
+pub(crate) use objects::{Records, pending_manifest};
 pub(crate) use package::Installing;
 pub(crate) use system::updates_and_reboots;
 use trust::was_read;
@@ -250,9 +250,10 @@ impl Extra {
 pub(crate) fn differences(sides: Sides<'_>) -> Vec<Delta> {
     let mut deltas: Vec<Delta> = Vec::with_capacity(sides.desired.len());
     let mut host = None;
+    let records = Records::read(sides.spec, sides.observed.api.known());
     for (_, id, resource) in sides.desired.iter() {
         deltas.push(match &id.scope {
-            Scope::Cluster => cluster_resource_delta(sides, resource),
+            Scope::Cluster => cluster_resource_delta(sides, &records, resource),
             Scope::Node(name) => {
                 let view = match host {
                     Some(view) if HostView::has_name(&view, name) => view,
@@ -297,10 +298,10 @@ fn waiting_flanneld(desired: &Desired, deltas: &[Delta], changing: &[Handle]) ->
     units.find(|(handle, ..)| is_waiting(*handle)).map(|(_, id, _)| format!("{id} is settled"))
 }
 
-fn cluster_resource_delta(sides: Sides<'_>, resource: &Resource) -> Delta {
+fn cluster_resource_delta(sides: Sides<'_>, records: &Records, resource: &Resource) -> Delta {
     match resource {
         Resource::Object(object) => {
-            share::held_back_class(sides, object).unwrap_or_else(|| objects::object_delta(sides, object))
+            share::held_back_class(sides, object).unwrap_or_else(|| objects::object_delta(sides, records, object))
         }
         Resource::Machine
         | Resource::Artifact(_)
@@ -334,7 +335,7 @@ fn node_resource_delta(sides: Sides<'_>, host: &HostView<'_>, resource: &Resourc
             Delta::blocked(format!("{}/{} is settled", host.name, key::MACHINE))
         }
         Resource::NodeObject(object) => node_object::node_delta(sides.observed, host.name, object),
-        Resource::Object(object) => objects::object_delta(sides, object),
+        Resource::Object(object) => objects::object_delta(sides, &Records::default(), object),
         Resource::Volume(wanted) => volume::delta(sides, host, wanted),
         Resource::Package(wanted) => package::delta(sides, host, wanted),
     }

@@ -144,3 +144,9 @@ pub fn describe(before: &Hop, hop: &Hop) -> String {
         _ => format!("nodes {} to {}", before.kubelets, hop.kubelets),
     }
 }
+
+/// The position in [`Route::hops`] of the last hop that the cluster has begun.
+pub(crate) fn reached_hop(spec: &Spec, route: &Route, observed: &fmp_core::observed::Observation) -> usize {
+    let running = position::etcd_releases(spec, route.hops(), observed, &observed.details);
+    position::position(spec, route.hops(), observed, &running).reached
+}

@@ -4,7 +4,6 @@
 //! created. So no registry is needed. The module [`catalog`] lists the components.
 
 mod catalog;
-mod hooks;
 mod objects;
 mod shared;
 
@@ -21,9 +20,11 @@ use super::{
 };
 use crate::{
     bundle::{Kind, Lock},
+    manifest::jobs::is_record,
     node::Role,
     platform::{Platform, is_installation},
     resource::{Image, Object, full_reference},
+    sources,
     spec::Spec,
 };
 
@@ -129,10 +130,9 @@ fn referenced(lock: &Lock, objects: &[Object], is_any_main_open: bool) -> BTreeM
     referenced
 }
 
-/// The objects in the manifests of the user and of the platform, and those of the user's container runtimes.
+/// The objects of all sources, and those of the user's container runtimes.
 pub(super) fn user_objects(spec: &Spec) -> Vec<Object> {
-    let manifests = spec.components.manifests.values().flat_map(|bundled| bundled.objects.iter().cloned());
-    let mut objects: Vec<Object> = manifests.chain(spec.platform.iter().flat_map(Platform::objects)).collect();
+    let mut objects: Vec<Object> = sources::of(spec).into_iter().flat_map(|source| source.objects).collect();
     let runtimes: BTreeSet<&String> = spec.nodes.values().flat_map(|node| node.runtimes.keys()).collect();
     for class in runtimes.into_iter().map(|name| runtime_class(name)) {
         // The user may have written the object, for example with the pods' overhead.
@@ -143,11 +143,15 @@ pub(super) fn user_objects(spec: &Spec) -> Vec<Object> {
     objects
 }
 
-/// The full references of the images that the user's charts and kustomizations name.
+/// The full references of the images that the user's charts and kustomizations name, also during an upgrade.
 pub fn rendered_images(spec: &Spec) -> BTreeSet<String> {
     let all = spec.components.manifests.values().flat_map(|folder| &folder.objects);
     let rendered = all.filter(|object| spec.origins.is_rendered(&object.key));
-    rendered.flat_map(|object| objects::pods(object).images).map(|name| full_reference(&name)).collect()
+    rendered
+        .chain(spec.origins.earlier.values().flatten().flatten())
+        .flat_map(|object| objects::pods(object).images)
+        .map(|name| full_reference(&name))
+        .collect()
 }
 
 /// The objects of all components that this cluster gets.
@@ -157,16 +161,21 @@ pub(super) fn all(spec: &Spec, images: &Images) -> Vec<Component> {
 
 /// Returns all objects with the order in which they are applied. The order consists of pairs of positions: the object
 /// at the first position is applied after the object at the second. Also adds the objects that record which kinds are
-/// in use and which Jobs have run.
+/// in use.
 pub(super) fn ordered(spec: &Spec, mut all: Vec<Object>) -> (Vec<Object>, Vec<(usize, usize)>) {
     let mut order = objects::order(&all);
     order.extend(installation_first(&all));
+    // Only its source gives a record its place. That may be before the source's namespace.
+    order.retain(|(later, _)| !is_record(&all[*later].key));
     for (kind, positions) in objects::positions_of_custom_kinds(&all) {
         // FMP records a kind before it creates the first object of this kind.
         order.extend(positions.into_iter().map(|at| (at, all.len())));
         all.push(inventory(&kind));
     }
-    order.extend(hooks::add_records(spec, &mut all));
+    let positions: BTreeMap<&str, usize> = all.iter().map(|object| &*object.key).zip(0..).collect();
+    for source in sources::of(spec) {
+        order.extend(source.order().into_iter().map(|(later, earlier)| (positions[later], positions[earlier])));
+    }
     (all, order)
 }
 

@@ -4,7 +4,7 @@
 //! accept it.
 
 mod fields;
-mod jobs;
+mod records;
 mod refusals;
 mod secrets;
 mod sent;
@@ -17,13 +17,13 @@ use fmp_core::{
     platform::is_installation,
     resource::{Object, Text},
     role::paths::INVENTORY,
-    spec::Spec,
     tree::Tree,
 };
 
+pub(crate) use self::records::Records;
 use self::{
     fields::{Applied, Compared, Difference},
-    jobs::Recorded,
+    records::Recorded,
     refusals::Way,
 };
 use super::{Delta, Sides, Task, Work};
@@ -43,19 +43,23 @@ struct Pending {
     is_due_hook: bool,
 }
 
-pub(super) fn object_delta(sides: Sides<'_>, wanted: &Object) -> Delta {
-    object_work(sides, wanted).into()
+pub(super) fn object_delta(sides: Sides<'_>, records: &Records, wanted: &Object) -> Delta {
+    object_work(sides, records, wanted).into()
 }
 
-fn object_work(sides: Sides<'_>, wanted: &Object) -> Result<Option<Work>, String> {
+fn object_work(sides: Sides<'_>, records: &Records, wanted: &Object) -> Result<Option<Work>, String> {
     let api = known_api(sides.observed)?;
     let seen = seen(api, wanted)?;
-    let Some(pending) = pending(sides.spec, api, wanted, seen) else { return Ok(None) };
+    let Some(pending) = pending(records, wanted, seen) else { return Ok(None) };
     let dry_run = sides.release.dry_runs.get(&wanted.key).filter(|dry_run| dry_run.manifest == pending.text.digest);
     let verdict = match dry_run.map(|dry_run| &dry_run.verdict) {
         Some(Verdict::Unchanged) if !pending.is_due_hook => return Ok(None),
         verdict => verdict,
     };
+    if let Some(until) = records.doubts.get(&wanted.key) {
+        return Err(until.clone());
+    }
+    let lost_values = secrets::consents_to_losses(sides.spec, wanted, &pending.sent, seen)?;
     let way = refusals::way(sides.spec, wanted, &pending.sent, verdict)?;
     let facts = vec![FactKey::Object { key: wanted.key.clone() }];
     let apply = |taken: Vec<String>| {
@@ -65,7 +69,13 @@ fn object_work(sides: Sides<'_>, wanted: &Object) -> Result<Option<Work>, String
     let hook = pending.is_due_hook.then(|| Reason::words(HOOK_RUNS));
     let Some(seen) = seen else {
         let work = Work::new(Verb::Create, Task::One(apply(Vec::new())), facts);
-        return Ok(Some(work.with_reasons(hook).with_texts([pending.text.clone()])));
+        let why = match records.by_key.get(&wanted.key) {
+            Some(Recorded::Adopts(key)) => {
+                Some(Reason::words(format!("{key} exists already, so hooks for the installation don't run")))
+            }
+            _ => hook,
+        };
+        return Ok(Some(work.with_reasons(why).with_texts([pending.text.clone()])));
     };
     let others: Vec<String> = seen.fields.iter().flat_map(|fields| &fields.others).cloned().collect();
     let differences = &pending.compared.differences;
@@ -85,7 +95,8 @@ fn object_work(sides: Sides<'_>, wanted: &Object) -> Result<Option<Work>, String
         (None, Way::Apply) => (Task::One(apply(taken_fields(&pending.compared, !others.is_empty()))), reasons, None),
     };
     let diffs: Vec<String> = differences.iter().filter_map(Difference::diff).collect();
-    let work = Work::new(Verb::Update, task, facts).with_reasons(reasons).with_consents(consent);
+    let work =
+        Work::new(Verb::Update, task, facts).with_reasons(reasons).with_consents(consent).with_consents(lost_values);
     Ok(Some(work.with_diff((!diffs.is_empty()).then(|| diffs.concat())).with_texts([pending.text.clone()])))
 }
 
@@ -106,15 +117,15 @@ fn seen<'a>(api: Option<&'a Api>, wanted: &Object) -> Result<Option<&'a ObjectSe
 }
 
 /// The manifest that FMP would send for an object. `None` if the object is in sync or can't be compared.
-pub(crate) fn pending_manifest(spec: &Spec, api: &Api, wanted: &Object) -> Option<Text> {
-    pending(spec, Some(api), wanted, seen(Some(api), wanted).ok()?).map(|pending| pending.text)
+pub(crate) fn pending_manifest(records: &Records, api: &Api, wanted: &Object) -> Option<Text> {
+    pending(records, wanted, seen(Some(api), wanted).ok()?).map(|pending| pending.text)
 }
 
 /// Compares an object with its manifest. `None` if it is in sync.
-fn pending(spec: &Spec, api: Option<&Api>, wanted: &Object, seen: Option<&ObjectSeen>) -> Option<Pending> {
-    let is_due_hook = match jobs::recorded(spec, api, wanted) {
-        Recorded::Done => return None,
-        recorded => recorded == Recorded::Due,
+fn pending(records: &Records, wanted: &Object, seen: Option<&ObjectSeen>) -> Option<Pending> {
+    let is_due_hook = match records.by_key.get(&wanted.key) {
+        Some(Recorded::Done) => return None,
+        recorded => recorded == Some(&Recorded::Due),
     };
     let digest = wanted.manifest.digest.to_string();
     let applied = if seen.is_some_and(|seen| seen.digest == digest) { Applied::Wanted } else { Applied::Other };

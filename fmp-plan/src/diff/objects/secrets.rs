@@ -1,10 +1,14 @@
-//! Compares Secrets from encrypted files. An observation has no values of Secrets, so an annotation says what they were made from.
+//! Compares Secrets, and protects their generated values. An observation has no values of Secrets, so an annotation says which
+//! encrypted values they were made from.
 
 use std::collections::BTreeSet;
 
 use fmp_core::{
-    manifest::{FieldPath, annotation, sops::VALUES},
-    observed::FieldsSeen,
+    manifest::{FieldPath, SECRET, annotation, sops::VALUES},
+    observed::{FieldsSeen, ObjectSeen},
+    platform::{LICENCE_SECRET, RANDOM, TLS_SECRET},
+    resource::Object,
+    spec::Spec,
     tree::Tree,
 };
 
@@ -21,4 +25,34 @@ pub(super) fn with_marks(wanted: &Tree, seen: &FieldsSeen) -> Option<FieldsSeen>
         path.set(&mut seen_with_marks.live, path.find(wanted).cloned());
     }
     Some(seen_with_marks)
+}
+
+/// Returns the consents by which `sent` removes or overwrites generated values, or the condition to wait for.
+pub(super) fn consents_to_losses(
+    spec: &Spec,
+    wanted: &Object,
+    sent: &Tree,
+    seen: Option<&ObjectSeen>,
+) -> Result<Vec<String>, String> {
+    let Some(seen) = seen.filter(|_| wanted.kind() == SECRET) else { return Ok(Vec::new()) };
+    let stays = |key: &&str| sent.at(["data", key]).and_then(Tree::text).is_some_and(|mark| mark.starts_with(RANDOM));
+    let lost = match &seen.fields {
+        Some(fields) => generated_keys(wanted, fields).filter(|key| !stays(key)).collect(),
+        // The observation does not say which keys the Secret has.
+        None => Vec::from_iter(wanted.manifest.text.contains(RANDOM).then_some("*")),
+    };
+    let consent = |key| format!("lose-value {}/{}/{key}", wanted.namespace().unwrap_or_default(), wanted.name());
+    let (given, missing): (Vec<_>, Vec<_>) = lost.into_iter().map(consent).partition(|it| spec.consents.contains(it));
+    if missing.is_empty() {
+        return Ok(given);
+    }
+    Err(format!("cluster.toml agrees with `consent = {missing:?}`: a generated value exists only in this Secret"))
+}
+
+/// The keys that FMP has written, unless it took their values from files.
+fn generated_keys<'s>(secret: &Object, seen: &'s FieldsSeen) -> impl Iterator<Item = &'s str> + use<'s> {
+    let is_from_files =
+        annotation(&seen.live, VALUES).is_some() || [LICENCE_SECRET, TLS_SECRET].contains(&secret.name());
+    let owned = seen.owned.get("f:data").and_then(Tree::map).filter(|_| !is_from_files);
+    owned.into_iter().flatten().filter_map(|(field, _)| field.strip_prefix("f:"))
 }
