@@ -323,6 +323,11 @@ pub enum Action {
         /// The number of authorities that are left for certificates of API servers.
         front_proxy: usize,
     },
+    /// Waits until the pods of a workload are ready. It changes nothing.
+    AwaitRollout {
+        /// `Kind/namespace/name`.
+        key: String,
+    },
 }
 
 /// How many bytes larger than its file system a disk must be before the file system grows. A file system is always a little

@@ -138,6 +138,7 @@ fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread, release: &Rel
     diff::release_waiting_nodes(sides, &mut deltas, |deltas| {
         expand::free(sides, deltas, |unit| &*unit.name == KUBELET)
     });
+    expand::hold_back_switches(sides, &mut deltas);
     let (changing, waiting) = expand::sort_out(sides, &deltas, &held_files);
     let (mut extras, told) = diff::extras(sides, &deltas, &changing, unread);
     let works = || changing.iter().filter_map(|handle| deltas[handle.index()].work());

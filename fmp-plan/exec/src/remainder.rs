@@ -46,8 +46,10 @@ impl fmt::Display for Uncovered {
 /// plans are for the same `cluster.toml` and bundle.
 pub fn uncovered(approved: &Plan, now: &Plan, observed: &Observed) -> Vec<Uncovered> {
     let (whole, left) = (StepsByHost::new(&approved.steps), StepsByHost::new(&now.steps));
-    // A snapshot changes nothing in the cluster. Plans that earlier versions of FMP saved do not have one.
-    let is_other = |step: &Step| !matches!(step.action, Action::SaveEtcd { .. }) && !whole.covers(step);
+    // A snapshot or a wait changes nothing in the cluster. Plans that earlier versions of FMP saved do not have one.
+    let is_other = |step: &Step| {
+        !matches!(step.action, Action::SaveEtcd { .. } | Action::AwaitRollout { .. }) && !whole.covers(step)
+    };
     let other = now.steps.iter().filter(|step| is_other(step)).map(|step| Uncovered::Step(step.id.clone()));
     let consents = now.consents.difference(&approved.consents).cloned().map(Uncovered::Consent);
     // A step counts as done if the new plan does not contain it, or contains only a part of it. A step that the new plan only

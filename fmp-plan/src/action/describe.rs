@@ -219,7 +219,7 @@ impl Action {
                 Description { peer_urls: vec![peer_url], changes: vec![Change::EtcdMember(peer_url)], ..of_etcd() }
             }
             // This action lists no changes, since a snapshot is not a resource and observations don't show it.
-            Self::SaveEtcd { .. } => Description { place: Place::Api, ..one() },
+            Self::SaveEtcd { .. } | Self::AwaitRollout { .. } => Description { place: Place::Api, ..one() },
             Self::ImportImage { reference, .. } | Self::PullImage { reference, .. } => Description {
                 changes: vec![Change::Image(reference)],
                 measured_by: without_version(reference),
@@ -337,6 +337,7 @@ impl ActionKind {
             Action::ApplyObject { .. } => Self::ApplyObject,
             Action::EncryptSecrets { .. } => Self::EncryptSecrets,
             Action::ForgetAuthorities { .. } => Self::ForgetAuthorities,
+            Action::AwaitRollout { .. } => Self::AwaitRollout,
         }
     }
 

@@ -10,6 +10,7 @@ mod encryption;
 mod etcd;
 mod extensions;
 mod file;
+pub(crate) mod handover;
 mod image;
 mod machine;
 mod node_object;
@@ -51,7 +52,9 @@ pub(crate) use system::updates_and_reboots;
 use trust::was_read;
 pub(crate) use trust::{Holders, TrustMap};
 pub(crate) use unit::takes_up;
-pub(crate) use unwanted::{DROPPED_KEYS, notes_about_unnamed, order_of_deletions, unnamed_members, unnamed_nodes};
+pub(crate) use unwanted::{
+    DROPPED_KEYS, is_deleted_at_once, notes_about_unnamed, order_of_deletions, unnamed_members, unnamed_nodes,
+};
 pub(crate) use view::{HostView, NOT_ASKED};
 
 use crate::{
@@ -278,7 +281,7 @@ pub(crate) fn extras(
     unread: &Unread,
 ) -> (Vec<Extra>, Vec<Note>) {
     let flanneld = waiting_flanneld(sides.desired, deltas, changing);
-    let (mut extras, notes) = unwanted::unwanted_extras(sides, deltas, unread, flanneld);
+    let (mut extras, notes) = unwanted::unwanted_extras(sides, deltas, changing, unread, flanneld);
     extras.extend(etcd::notes::missing_notes(sides, deltas, changing));
     extras.extend(unwanted::dropped_keys(sides, changing));
     extras.extend(encryption::secrets_of_other_keys(sides, deltas, changing));

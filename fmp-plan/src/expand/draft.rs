@@ -86,6 +86,15 @@ impl Drafts {
         }
     }
 
+    /// Whether `later` waits for `earlier`, directly or through other steps.
+    pub(super) fn waits_for(&self, later: Slot, earlier: Slot) -> bool {
+        let (mut found, mut next) = (BTreeSet::new(), vec![later]);
+        while let Some(slot) = next.pop() {
+            next.extend(self.after[slot.0 as usize].iter().filter(|before| found.insert(**before)));
+        }
+        found.contains(&earlier)
+    }
+
     /// Adds a step that belongs to a single resource.
     pub(super) fn add(&mut self, id: &str, node: Option<&NodeName>, action: Action, work: &Work) -> Slot {
         let disrupts = match node {

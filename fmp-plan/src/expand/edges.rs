@@ -9,7 +9,7 @@ use std::{
 use fmp_core::{
     NodeName,
     graph::{Desired, Handle},
-    manifest::{is_workload, jobs::JOB_RECORD},
+    manifest::is_workload,
     network_policies::is_needed_while_enforced,
     resource::{Authority, Resource},
     role::paths::{
@@ -59,8 +59,6 @@ pub(super) fn connect(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle], d
     claim_first(drafts);
     lend_after_making(drafts);
     note_etcd_after_birth(sides, drafts);
-    delete_contents_first(drafts);
-    delete_after_jobs(drafts);
     delete_unused_rights(drafts);
     delete_policies_last(drafts);
     delete_keys_last(drafts);
@@ -251,27 +249,6 @@ fn note_etcd_after_birth(sides: Sides<'_>, drafts: &mut Drafts) {
     }
 }
 
-/// Deletes an object that contains other objects only after these objects.
-fn delete_contents_first(drafts: &mut Drafts) {
-    let deleted = |(slot, step): (Slot, &Step)| match &step.action {
-        Action::DeleteObject { key, .. } if !step.replaces_object() => Some((slot, key.clone())),
-        _ => None,
-    };
-    let (slots, keys): (Vec<Slot>, Vec<String>) = drafts.slots().filter_map(deleted).unzip();
-    let order = diff::order_of_deletions(&keys.iter().map(String::as_str).collect::<Vec<_>>());
-    add_edges(drafts, order.into_iter().map(|(later, earlier)| (slots[later], slots[earlier])));
-}
-
-/// Deletes objects only after all hooks have succeeded. If a hook fails, the old objects of its chart still serve.
-fn delete_after_jobs(drafts: &mut Drafts) {
-    let deletes = |step: &Step| matches!(step.action, Action::DeleteObject { .. }) && !step.replaces_object();
-    put_after(
-        drafts,
-        deletes,
-        |step| matches!(&step.action, Action::ApplyObject { key, .. } if key.starts_with(JOB_RECORD)),
-    );
-}
-
 /// Deletes the shared role and binding of flanneld only after every flanneld has restarted as another client.
 fn delete_unused_rights(drafts: &mut Drafts) {
     let deletes =
@@ -336,7 +313,7 @@ fn put_after(drafts: &mut Drafts, is_later: impl Fn(&Step) -> bool, is_earlier: 
     add_edges(drafts, later.iter().flat_map(|later| earlier.iter().map(|earlier| (*later, *earlier))));
 }
 
-fn slots_where(drafts: &Drafts, is: impl Fn(&Step) -> bool) -> Vec<Slot> {
+pub(super) fn slots_where(drafts: &Drafts, is: impl Fn(&Step) -> bool) -> Vec<Slot> {
     drafts.slots().filter(|(_, step)| is(step)).map(|(slot, _)| slot).collect()
 }
 

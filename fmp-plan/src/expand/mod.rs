@@ -8,6 +8,7 @@ mod blocked;
 mod draft;
 mod edges;
 mod hold;
+mod objects;
 mod place;
 mod reboots;
 #[cfg(test)]
@@ -27,7 +28,10 @@ use fmp_core::{
 };
 
 use self::blocked::BlockerSearch;
-pub(crate) use self::hold::{HeldFiles, hold_back};
+pub(crate) use self::{
+    hold::{HeldFiles, hold_back},
+    objects::hold_back_switches,
+};
 use crate::{
     action::Action,
     diff::{Delta, Extra, Sides, Task, Work},
@@ -71,6 +75,7 @@ pub(crate) fn expand(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle], ex
     let mut drafts = place::drafts_of_changes(sides, deltas, changing);
     extras.iter().for_each(|extra| place::add_extra_steps(&mut drafts, extra));
     edges::connect(sides, deltas, changing, &mut drafts);
+    objects::connect(sides, deltas, &mut drafts);
     reboots::connect(sides, &mut drafts);
     units::assign_units(sides, deltas, changing, &mut drafts);
     let wanted = changing.iter().map(|handle| (sides.desired.id(*handle).to_string(), &deltas[handle.index()]));

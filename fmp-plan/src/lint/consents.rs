@@ -99,6 +99,7 @@ fn consent_of_step(plan: &Plan, step: &Step) -> Option<String> {
         | Action::ApplyNode { .. }
         | Action::EncryptSecrets { .. }
         | Action::ForgetAuthorities { .. }
+        | Action::AwaitRollout { .. }
         | Action::ApplyObject { .. } => None,
     }
 }

@@ -103,7 +103,7 @@ fn invalid_name(action: &Action) -> Option<&str> {
         Action::ImportImage { reference, .. }
         | Action::StoreImage { reference, .. }
         | Action::PullImage { reference, .. } => (reference, graphic(reference)),
-        Action::ApplyObject { key, .. } | Action::DeleteObject { key, .. } => {
+        Action::ApplyObject { key, .. } | Action::DeleteObject { key, .. } | Action::AwaitRollout { key } => {
             (key, graphic(key) && key.split('/').count() == 3 && !key.starts_with('/') && !key.ends_with('/'))
         }
         Action::InstallPackages { packages, from, .. } => match invalid_package_name(packages, from, is_unit) {

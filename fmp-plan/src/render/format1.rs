@@ -93,6 +93,7 @@ pub(crate) fn action(action: &Action) -> String {
         Action::DeleteNode { .. } => "delete its Node object".to_owned(),
         Action::DeleteKeys { certificates, shared } => keys(certificates.len(), shared.len()),
         Action::ApplyNode { .. } => "apply its Node object".to_owned(),
+        Action::AwaitRollout { .. } => "wait until its pods are ready".to_owned(),
         Action::DeleteObject { .. } => "delete".to_owned(),
         Action::EncryptSecrets { key } => format!("encrypt all of them with key {key}"),
         Action::ForgetAuthorities { .. } => "let extensions of the API forget the replaced ones".to_owned(),

@@ -69,7 +69,7 @@ fn activity(action: &Action) -> &'static str {
     match (action, action.starts()) {
         (Action::CordonNode { .. } | Action::DrainNode { .. }, _) => "pods move away",
         (Action::Reboot { .. }, _) => "reboot",
-        (Action::ApplyObject { .. } | Action::DeleteObject { .. }, _) => "objects",
+        (Action::ApplyObject { .. } | Action::DeleteObject { .. } | Action::AwaitRollout { .. }, _) => "objects",
         (Action::SaveEtcd { .. }, _) => "snapshot of etcd",
         (Action::AddEtcdLearner { .. } | Action::PromoteEtcdLearner { .. } | Action::RemoveEtcdMember { .. }, _)
         | (_, Some(ETCD)) => "etcd",

@@ -143,7 +143,8 @@ impl Simulation {
                 plan.steps.iter().any(|step| is_left(node, step))
             }
             // Each plan that changes etcd's members has this step, and it does nothing if the last snapshot is recent.
-            Action::SaveEtcd { .. } => true,
+            // A wait changes nothing.
+            Action::SaveEtcd { .. } | Action::AwaitRollout { .. } => true,
             _ => false,
         };
         let again =

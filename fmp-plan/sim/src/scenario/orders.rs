@@ -90,10 +90,11 @@ impl RandomOrderRun<'_> {
                     progress.done.contains(&own.id) && own.unit.as_ref().is_none_or(|unit| !open.contains(unit))
                 })
             };
-            // A finished drain leaves no trace except that the pods are gone, and a snapshot none that a plan depends on. So a
+            // A finished drain leaves no trace except that the pods are gone, and a snapshot or a wait none that a plan depends on. So a
             // new plan may contain these steps again.
-            let leaves_a_trace =
-                |step: &&Step| !matches!(step.action, Action::DrainNode { .. } | Action::SaveEtcd { .. });
+            let leaves_a_trace = |step: &&Step| {
+                !matches!(step.action, Action::DrainNode { .. } | Action::SaveEtcd { .. } | Action::AwaitRollout { .. })
+            };
             let again = then.steps.iter().filter(is_over).filter(leaves_a_trace);
             errors.extend(again.map(|again| format!("{} is planned again: {}", again.id, again.reason)));
             let waited = |step: &Step| plan.waiting.iter().any(|waiting| waiting.concerns(&step.id));

@@ -13,6 +13,7 @@ mod tests;
 
 use fmp_core::{
     NodeName,
+    graph::Handle,
     manifest::Unread,
     observed::{EtcdMember, Fact, FileSeen, Host, NodeSeen, Observed, UnitSeen},
     resource::{Holding, ResourceId},
@@ -23,7 +24,7 @@ use fmp_core::{
 use self::departure::Departure;
 pub(crate) use self::{
     keys::{DROPPED_KEYS, dropped_keys},
-    objects::order_of_deletions,
+    objects::{is_deleted_at_once, order_of_deletions},
 };
 use super::{Delta, Extra, Holders, HostView, NOT_ASKED, Sides, Task, Work, known_api, member_facts, removal_obstacle};
 use crate::{
@@ -38,10 +39,11 @@ use crate::{
 pub(super) fn unwanted_extras(
     sides: Sides<'_>,
     deltas: &[Delta],
+    changing: &[Handle],
     unread: &Unread,
     flanneld: Option<String>,
 ) -> (Vec<Extra>, Vec<Note>) {
-    let (mut extras, mut notes) = objects::unwanted_objects(sides, deltas, unread, flanneld);
+    let (mut extras, mut notes) = objects::unwanted_objects(sides, deltas, changing, unread, flanneld);
     extras.extend(sides.spec.nodes.keys().flat_map(|name| unwanted_on_node(sides, name)));
     for (name, node) in &sides.spec.retired {
         let departure = Departure { sides, name, node };

@@ -3,13 +3,19 @@
 //! FMP recognizes its objects by its label, by the digest in an annotation, and by the fields that it owns. A copy that a
 //! person made has at most the label and the digest. Some objects are deleted only with a consent that names them: namespaces,
 //! kinds and data may contain what other software needs, and an object of a kind that others defined may stand for a database.
-//! Deletion waits for objects that may have been in a manifest that was emptied, renamed or moved.
+//! Deletion waits for objects that may have been in a manifest that was emptied, renamed or moved, and while a wanted object
+//! waits. A workload that stays keeps the objects that it needs.
 
 use std::collections::BTreeMap;
 
 use fmp_core::{
     NodeName,
-    manifest::{CRD, SECRET, Unread, is_foreign, is_of_component, is_workload},
+    graph::Handle,
+    manifest::{
+        CRD, SECRET, Unread, annotation, is_foreign, is_of_component, is_workload,
+        jobs::is_record,
+        relations::{self, ObjectView},
+    },
     network_policies::{self, is_needed_while_enforced},
     observed::{Api, Fact, ObjectSeen},
     platform::INSTALLATION,
@@ -18,6 +24,7 @@ use fmp_core::{
         APPLIED, EXTENSION_TRUST, FLANNELD_RIGHTS, INVENTORY, POD_TRUST, STORED_SECRETS, STORED_TOKENS, VOLUME_HELPERS,
         inventory, key,
     },
+    sources,
     spec::Spec,
     tree::Tree,
 };
@@ -25,6 +32,7 @@ use fmp_core::{
 use super::{Delta, Extra, Sides, Task, Work, known_api, unnamed_nodes};
 use crate::{
     action::Action,
+    diff::handover::{self, live_object},
     fact::FactKey,
     plan::{Note, Reason, Verb},
 };
@@ -41,6 +49,7 @@ type Deletions<'a> = BTreeMap<&'a str, Work>;
 pub(super) fn unwanted_objects(
     sides: Sides<'_>,
     deltas: &[Delta],
+    changing: &[Handle],
     unread: &Unread,
     flanneld: Option<String>,
 ) -> (Vec<Extra>, Vec<Note>) {
@@ -59,23 +68,33 @@ pub(super) fn unwanted_objects(
             (object, format!("{until}; or cluster.toml agrees with `consent = [\"{}\"]`", consent_to_delete(object)))
         }));
     }
-    let refused = blocked_by_namespace(sides, deltas);
-    for (object, _) in unwanted.iter().filter(|(object, _)| !sides.spec.consents.contains(&consent_to_delete(object))) {
-        if let Some(other) = object.split('/').nth(1).and_then(|space| refused.get(space)) {
-            let until = format!(
-                "{other} is applied, which may take its place; or cluster.toml agrees with `consent = [\"delete {object}\"]`"
-            );
-            held.entry(object.as_str()).or_insert(until);
+    let doubts: Vec<_> = sources::of(sides.spec).into_iter().filter_map(|it| Some((it.path, it.doubt?))).collect();
+    notes.extend(
+        doubts
+            .iter()
+            .map(|(path, until)| Note { about: path.clone(), what: format!("its changes wait until {until}") }),
+    );
+    let successor =
+        || Some(format!("{} is applied, which may take its place", waiting_object(sides, deltas, changing)?));
+    if let Some(until) = doubts.into_iter().map(|(_, until)| until).next().or_else(successor) {
+        for (object, _) in
+            unwanted.iter().filter(|(object, _)| !sides.spec.consents.contains(&consent_to_delete(object)))
+        {
+            let until = || format!("{until}; or cluster.toml agrees with `consent = [\"delete {object}\"]`");
+            held.entry(object.as_str()).or_insert_with(until);
         }
     }
+    let workloads: Vec<_> = unwanted.iter().filter_map(|(object, seen)| own_workload(object, seen)).collect();
     for (object, seen) in unwanted {
         match deletion(sides.spec, held.get(object.as_str()), object, seen) {
             Ok(work) => _ = going.insert(object, work),
             Err(what) => notes.push(Note { about: object.clone(), what }),
         }
     }
+    keep_needed_objects(sides, &workloads, &mut going, &mut notes);
     keep_occupied_objects(api, &mut going, &mut notes);
     held.retain(|object, _| going.remove(object).is_some());
+    keep_needed_objects(sides, &workloads, &mut going, &mut notes);
     keep_occupied_objects(api, &mut going, &mut notes);
     for (object, file) in unread.set_aside(going.keys().copied().filter(|object| is_workload(object_kind(object)))) {
         let why = format!("{file} names it, and FMP does not read files with such names");
@@ -83,20 +102,62 @@ pub(super) fn unwanted_objects(
     }
     held.extend(rights_in_use(sides, flanneld, &mut going));
     held.extend(policies_in_use(sides, &mut going));
+    let rollouts = handover::rollouts(sides, going.keys().copied().filter(|object| !is_deleted_at_once(sides, object)));
     let held = held.into_iter().map(|(object, until)| (object, Delta::Blocked { until }));
     let all = held.chain(going.into_iter().map(|(object, work)| (object, work.into())));
-    (all.map(|(object, delta)| Extra::new(None, &key::object(object), delta)).collect(), notes)
+    (all.map(|(object, delta)| Extra::new(None, &key::object(object), delta)).chain(rollouts).collect(), notes)
 }
 
-/// The key of a wanted object that can't be applied, for each namespace that has one.
-fn blocked_by_namespace<'a>(sides: Sides<'a>, deltas: &[Delta]) -> BTreeMap<&'a str, &'a str> {
-    let blocked = sides.desired.iter().filter_map(|(handle, _, resource)| match (resource, &deltas[handle.index()]) {
-        (Resource::Object(object), Delta::Blocked { .. }) if !object.key.starts_with(INVENTORY) => {
-            Some((object.namespace()?, &*object.key))
-        }
-        _ => None,
+/// The key of a wanted object that differs, and that this plan does not apply. One that holds up others is preferred.
+fn waiting_object<'a>(sides: Sides<'a>, deltas: &[Delta], changing: &[Handle]) -> Option<&'a str> {
+    let waiting = sides.desired.iter().filter_map(|(handle, _, resource)| {
+        let (Resource::Object(object), delta) = (resource, &deltas[handle.index()]) else { return None };
+        let waits = *delta != Delta::InSync && changing.binary_search(&handle).is_err();
+        (waits && !object.key.starts_with(INVENTORY))
+            .then(|| (delta.work().is_some(), is_record(&object.key), &*object.key))
     });
-    blocked.collect()
+    waiting.min().map(|(.., key)| key)
+}
+
+/// The object, if it has pods and is not a copy.
+fn own_workload<'a>(key: &'a str, seen: &'a Fact<ObjectSeen>) -> Option<ObjectView<'a>> {
+    let fields = seen.known()?.fields.as_ref();
+    let object = ObjectView { key, content: fields.map(|fields| &fields.live) };
+    (object.has_pods() && fields.is_none_or(|fields| !is_empty(&fields.owned))).then_some(object)
+}
+
+/// Keeps the objects that one of the unwanted `workloads` needs while it stays, and adds notes about them.
+fn keep_needed_objects(
+    sides: Sides<'_>,
+    workloads: &[ObjectView<'_>],
+    going: &mut Deletions<'_>,
+    notes: &mut Vec<Note>,
+) {
+    let staying = workloads.iter().copied().filter(|workload| !going.contains_key(workload.key));
+    let candidates = going.keys().copied().filter(|object| !sides.spec.consents.contains(&consent_to_delete(object)));
+    for (object, workload) in relations::needed_by(staying, candidates.map(|key| live_object(sides, key)).collect()) {
+        going.remove(object);
+        notes.push(stays_with(object, workload));
+    }
+}
+
+fn stays_with(object: &str, other: &str) -> Note {
+    let what = format!("nothing in cluster.toml wants it any more, and it stays as long as {other} does");
+    Note { about: object.to_owned(), what }
+}
+
+/// Whether a consent names an object that needs none. The object then goes without regard to its successor, which may need its port
+/// or its host name.
+pub(crate) fn is_deleted_at_once(sides: Sides<'_>, object: &str) -> bool {
+    sides.spec.consents.contains(&consent_to_delete(object)) && why_kept(live_object(sides, object)).is_none()
+}
+
+/// Why an object is deleted only with a consent.
+fn why_kept(object: ObjectView<'_>) -> Option<&'static str> {
+    let policy = object.content.and_then(|live| annotation(live, "helm.sh/resource-policy"));
+    let is_marked = policy.is_some_and(|policy| policy.trim().eq_ignore_ascii_case("keep"));
+    let has_content = may_have_needed_content(object.key).then_some("it may hold what others need");
+    has_content.or(is_marked.then_some("it has `helm.sh/resource-policy: keep`"))
 }
 
 /// Removes the shared role and binding of flanneld from `going` while a flanneld may still use them. Without them this flanneld
@@ -139,8 +200,7 @@ fn keep_occupied_objects(api: &Api, going: &mut Deletions<'_>, notes: &mut Vec<N
             return true;
         };
         if !one.starts_with(INVENTORY) {
-            let what = format!("nothing in cluster.toml wants it any more, and it stays as long as {held} does");
-            notes.push(Note { about: (*one).to_owned(), what });
+            notes.push(stays_with(one, held));
         }
         false
     });
@@ -247,9 +307,8 @@ fn deletion(spec: &Spec, held: Option<&String>, object: &str, seen: &Fact<Object
     let work = Work::new(Verb::Remove, Task::One(action), facts)
         .with_reasons([Reason::words("FMP applied it, and nothing in cluster.toml wants it any more")]);
     let consent = consent_to_delete(object);
-    if !may_have_needed_content(object) {
-        return Ok(work);
-    }
+    let live = seen.fields.as_ref().map(|fields| &fields.live);
+    let Some(why) = why_kept(ObjectView { key: object, content: live }) else { return Ok(work) };
     if spec.consents.contains(&consent) {
         return Ok(work.with_consents([consent]));
     }
@@ -258,7 +317,7 @@ fn deletion(spec: &Spec, held: Option<&String>, object: &str, seen: &Fact<Object
         return Err(format!("nothing in cluster.toml wants it any more, and it stays at least until {until}"));
     }
     Err(format!(
-        "nothing in cluster.toml wants it any more; it may hold what others need, so it stays unless cluster.toml agrees with \
+        "nothing in cluster.toml wants it any more; {why}, so it stays unless cluster.toml agrees with \
          `consent = [\"{consent}\"]`"
     ))
 }
@@ -268,284 +327,4 @@ fn is_empty(owned: &Tree) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use fmp_core::{Secret, manifest::Unused, observed::FieldsSeen, spec::SettingsVersion};
-
-    use super::*;
-    use crate::{
-        Plan, Standing, StepId, render,
-        testing::{Lab, ids, waits},
-    };
-
-    const OLD: &str = "ConfigMap/kube-system/old";
-    const SPACE: &str = "Namespace//old";
-    const FRONT: &str = "Deployment/shop/front";
-
-    fn lab(object: &str, seen: Fact<ObjectSeen>) -> Lab {
-        let mut lab = Lab::settled(1, 1);
-        assert_eq!(lab.plan().standing(), Standing::InSync);
-        lab.api().objects.insert(object.to_owned(), seen);
-        lab
-    }
-
-    fn applied_object() -> Fact<ObjectSeen> {
-        Fact::Known(ObjectSeen::of("sha256:0"))
-    }
-
-    /// An object in the API of which FMP owns the fields `owned`. `other` is another field manager that wrote a part of the
-    /// object, or empty.
-    fn object_with_owners(owned: Tree, other: &str) -> Fact<ObjectSeen> {
-        let others = [other].into_iter().filter(|other| !other.is_empty()).map(str::to_owned).collect();
-        let fields = FieldsSeen { live: Tree::Null, owned, others };
-        Fact::Known(ObjectSeen { digest: "sha256:0".to_owned(), fields: Some(fields) })
-    }
-
-    #[test]
-    fn the_rights_of_flanneld_are_deleted_when_no_flanneld_uses_them() {
-        let mut lab = Lab::settled(3, 2);
-        lab.spec.settings = SettingsVersion::V2;
-        let deletions = FLANNELD_RIGHTS.map(|object| format!("cluster/object/{object}"));
-        // The hosts were not asked about the new resources yet, so these resources and every flanneld wait.
-        let plan = lab.plan();
-        for deletion in &deletions {
-            assert!(waits(&plan, deletion).is_some_and(|until| until.ends_with("flanneld.service is settled")));
-        }
-        lab.add_questions_of(&Lab::settled_as(3, 2, |spec| spec.settings = SettingsVersion::V2).seen);
-        let plan = lab.plan();
-        let starts = |plan: &Plan| -> Vec<StepId> {
-            let starts = plan.steps.iter().filter(|step| step.action.starts() == Some("flanneld.service"));
-            starts.map(|step| step.id.clone()).collect()
-        };
-        assert_eq!(starts(&plan).len(), 5, "{:#?}", plan.waiting);
-        for deletion in &deletions {
-            let mut earlier = vec![StepId::new(deletion.as_str())];
-            for at in 0.. {
-                let Some(id) = earlier.get(at) else { break };
-                let step = plan.steps.iter().find(|step| step.id == *id).unwrap();
-                earlier.extend(step.after.iter().filter(|id| !earlier.contains(id)).cloned().collect::<Vec<_>>());
-            }
-            assert!(starts(&plan).iter().all(|start| earlier.contains(start)), "{deletion} comes after {earlier:?}");
-        }
-        lab.silence("work-1");
-        let plan = lab.plan();
-        for deletion in &deletions {
-            assert!(waits(&plan, deletion).is_some_and(|until| until.starts_with("work-1 answers")), "{deletion}");
-        }
-        // A node whose table was merely deleted keeps its old flanneld.
-        lab.spec.nodes.remove("work-1");
-        let plan = lab.plan();
-        for deletion in &deletions {
-            assert!(waits(&plan, deletion).is_some_and(|until| until.starts_with("Node work-1 leaves")), "{deletion}");
-        }
-    }
-
-    #[test]
-    fn an_unwanted_object_with_another_field_manager_is_kept_and_noted() {
-        let owned = Tree::Map([("f:data".to_owned(), Tree::Map([].into()))].into());
-        assert_eq!(lab(OLD, object_with_owners(owned.clone(), "")).plan().steps.len(), 1);
-        let plan = lab(OLD, object_with_owners(owned, "kubectl-client-side-apply")).plan();
-        assert_eq!(plan.standing(), Standing::InSync);
-        assert!(plan.notes[0].what.contains("kubectl-client-side-apply wrote a part of it"), "{}", plan.notes[0].what);
-    }
-
-    #[test]
-    fn an_applied_object_that_is_no_longer_wanted_is_deleted() {
-        let plan = lab(OLD, applied_object()).plan();
-        assert_eq!(ids(&plan), [format!("cluster/object/{OLD}")]);
-        assert_eq!(plan.changes[0].verb, Verb::Remove);
-        assert_eq!(plan.basis.facts.len(), 1);
-    }
-
-    #[test]
-    fn a_manual_copy_of_an_object_is_kept_and_noted() {
-        let unmarked = Fact::Unknown("it lacks the annotation".to_owned());
-        let copied = object_with_owners(Tree::Map([].into()), "");
-        for seen in [unmarked, copied] {
-            let plan = lab(OLD, seen).plan();
-            assert_eq!((plan.standing(), plan.notes.len()), (Standing::InSync, 1));
-            assert!(plan.notes[0].what.contains("copy"), "{}", plan.notes[0].what);
-        }
-    }
-
-    #[test]
-    fn namespaces_and_definitions_are_deleted_after_custom_resources() {
-        let mut lab = lab(SPACE, applied_object());
-        let (definition, inside) = ("CustomResourceDefinition//orders.example.com", "Order.example.com/old/first");
-        let note = inventory("Order.example.com");
-        for object in [definition, inside, OLD, &note] {
-            lab.api().objects.insert(object.to_owned(), applied_object());
-        }
-        [SPACE, definition, inside].iter().for_each(|object| lab.agree(&format!("delete {object}")));
-        let plan = lab.plan();
-        let inside = format!("cluster/object/{inside}");
-        for step in &plan.steps {
-            let object = step.id.as_str().trim_start_matches("cluster/object/");
-            let after: Vec<&str> = step.after.iter().map(StepId::as_str).collect();
-            // The other objects may include a program that has to release the order first.
-            let is_first = step.id.as_str() == inside;
-            assert_eq!(after, if is_first { vec![] } else { vec![inside.as_str()] }, "{object}");
-        }
-        assert_eq!(plan.steps.len(), 5);
-    }
-
-    #[test]
-    fn a_namespace_is_kept_if_an_object_in_it_is_kept() {
-        let mut lab = lab(SPACE, applied_object());
-        let owned = Tree::Map([("f:data".to_owned(), Tree::Map([].into()))].into());
-        let inside = "ConfigMap/old/theirs";
-        lab.api().objects.insert(inside.to_owned(), object_with_owners(owned, "kubectl-edit"));
-        lab.agree(&format!("delete {SPACE}"));
-        let plan = lab.plan();
-        assert_eq!(plan.standing(), Standing::InSync);
-        assert!(plan.consents.is_empty(), "nothing was done by it: {:?}", plan.consents);
-        let about: Vec<&str> = plan.notes.iter().map(|note| note.about.as_str()).collect();
-        assert_eq!(about, [inside, SPACE]);
-        assert!(plan.notes[1].what.ends_with("it stays as long as ConfigMap/old/theirs does"), "{:?}", plan.notes);
-    }
-
-    #[test]
-    fn the_record_of_the_installation_is_kept_as_long_as_its_namespace() {
-        let (note, space) = ("ConfigMap/fmp/fmp-installation", "Namespace//fmp");
-        let mut lab = lab(note, applied_object());
-        lab.api().objects.insert(space.to_owned(), applied_object());
-        let plan = lab.plan();
-        assert_eq!(plan.standing(), Standing::InSync, "{:?}", plan.steps);
-        assert!(plan.notes.iter().any(|told| told.about == note), "{:?}", plan.notes);
-        lab.agree(&format!("delete {space}"));
-        assert_eq!(lab.plan().steps.len(), 2);
-    }
-
-    #[test]
-    fn the_record_of_a_kind_is_kept_if_its_objects_can_not_be_listed() {
-        let note = inventory("Order.example.com");
-        let plan = lab(&note, Fact::Unknown("orders can't be listed".to_owned())).plan();
-        assert_eq!((plan.standing(), plan.notes.len()), (Standing::InSync, 1));
-        assert!(plan.notes[0].what.starts_with("orders can't be listed; "), "{:?}", plan.notes);
-    }
-
-    #[test]
-    fn the_record_of_a_kind_is_kept_while_an_object_of_this_kind_is_kept() {
-        let note = inventory("Order.example.com");
-        let mut lab = lab(&note, applied_object());
-        lab.api()
-            .objects
-            .insert("Order.example.com/shop/first".to_owned(), object_with_owners(Tree::Map([].into()), ""));
-        let plan = lab.plan();
-        assert_eq!((plan.standing(), plan.notes.len()), (Standing::InSync, 1), "{:?}", plan.steps);
-        lab.api().objects.remove("Order.example.com/shop/first");
-        assert_eq!(ids(&lab.plan()), [format!("cluster/object/{note}")]);
-    }
-
-    /// A folder of manifests in which one file was emptied.
-    fn empty_manifest() -> Unread {
-        Unread::default().with("shop/front.yaml", Unused::Empty)
-    }
-
-    #[test]
-    fn an_empty_manifest_blocks_only_deletions_of_objects_that_it_may_have_had() {
-        let mut lab = lab(FRONT, applied_object());
-        lab.edit("work-1", "/etc/fmp/node.env");
-        let alone = lab.plan_with(&empty_manifest());
-        assert!(waits(&alone, "cluster/object/Deployment/shop/front").is_some_and(|it| it.contains("shop/front.yaml")));
-        let deleted = ["cluster/object/Deployment/shop/front"];
-        let plan = lab.plan();
-        let others: Vec<&str> = ids(&plan).into_iter().filter(|id| !deleted.contains(id)).collect();
-        assert!(!others.is_empty() && others.len() + 1 == plan.steps.len());
-        assert_eq!(ids(&alone), others);
-        assert!(alone.changes.iter().all(|change| !deleted.contains(&change.id.as_str())));
-    }
-
-    #[test]
-    fn a_namespace_is_kept_while_the_deletion_of_its_workload_waits() {
-        let mut lab = lab("Deployment/old/front", applied_object());
-        lab.api().objects.insert(SPACE.to_owned(), applied_object());
-        lab.agree(&format!("delete {SPACE}"));
-        let text = Secret::new("kind: Deployment\nmetadata: {name: front}\n");
-        let plan = lab.plan_with(&Unread::default().with("shop/old/front.yaml", Unused::Subfolder(text)));
-        assert_eq!((plan.standing(), plan.waiting.len()), (Standing::Blocked, 1), "{:?}", plan.steps);
-        assert!(plan.notes[0].what.ends_with("it stays as long as Deployment/old/front does"), "{:?}", plan.notes);
-    }
-
-    #[test]
-    fn an_empty_manifest_does_not_matter_if_no_object_would_be_deleted() {
-        let mut lab = lab(SPACE, applied_object());
-        let owned = Tree::Map([("f:data".to_owned(), Tree::Map([].into()))].into());
-        lab.api().objects.insert("ConfigMap/old/theirs".to_owned(), object_with_owners(owned, "kubectl-edit"));
-        lab.agree(&format!("delete {SPACE}"));
-        assert_eq!(lab.plan_with(&empty_manifest()), lab.plan());
-    }
-
-    #[test]
-    fn no_consent_is_suggested_while_a_manifest_is_empty() {
-        let lab = lab("StatefulSet/shop/db", applied_object());
-        assert!(lab.plan().notes[0].what.contains("consent"));
-        let plan = lab.plan_with(&empty_manifest());
-        assert_eq!(plan.standing(), Standing::InSync);
-        let what = &plan.notes[0].what;
-        assert!(what.contains("shop/front.yaml") && !what.contains("consent"), "{what}");
-    }
-
-    #[test]
-    fn the_last_line_counts_deleted_workloads_and_namespaces() {
-        let mut lab = lab(OLD, applied_object());
-        let last = |lab: &Lab| render::text(&lab.plan()).lines().last().unwrap().to_owned();
-        assert_eq!(last(&lab), "1 changes, 1 steps, 0 waiting");
-        lab.api().objects.insert(FRONT.to_owned(), applied_object());
-        assert_eq!(last(&lab), "2 changes, 2 steps, 0 waiting; deletes 1 workload");
-        lab.api().objects.insert("CronJob/shop/night".to_owned(), applied_object());
-        lab.api().objects.insert(SPACE.to_owned(), applied_object());
-        lab.agree(&format!("delete {SPACE}"));
-        assert_eq!(last(&lab), "4 changes, 4 steps, 0 waiting; deletes 2 workloads and 1 namespace");
-        let before = render::text_uncounted(&lab.plan());
-        assert!(before.ends_with("\n4 changes, 4 steps, 0 waiting\n"), "{before}");
-    }
-
-    #[test]
-    fn nothing_is_deleted_while_the_files_are_older_than_those_applied_before() {
-        let mut lab = lab(FRONT, applied_object());
-        let older = Unread::default().until_newer("this checkout has commit 0123456".to_owned());
-        let plan = lab.plan_with(&older);
-        assert_eq!(plan.standing(), Standing::Blocked);
-        let consent = format!("delete {FRONT}");
-        let until =
-            format!("this checkout has commit 0123456; or cluster.toml agrees with `consent = [\"{consent}\"]`");
-        assert_eq!(plan.waiting[0].until, until);
-        lab.agree(&consent);
-        assert_eq!(ids(&lab.plan_with(&older)), [format!("cluster/object/{FRONT}")]);
-    }
-
-    #[test]
-    fn the_deletion_of_a_workload_names_the_unread_file_that_contains_it() {
-        let mut lab = lab(FRONT, applied_object());
-        lab.api().objects.insert(OLD.to_owned(), applied_object());
-        let text = Secret::new("kind: Deployment\nname: front\n---\nkind: ConfigMap\nname: old\n");
-        let plan = lab.plan_with(&Unread::default().with("shop/front.yaml.bak", Unused::SetAside(text)));
-        assert_eq!(plan.steps, lab.plan().steps);
-        let why: Vec<usize> = plan.changes.iter().map(|change| change.why.len()).collect();
-        assert_eq!(why, [1, 2]);
-        assert!(plan.changes[1].why[1].starts_with("shop/front.yaml.bak names it"), "{:?}", plan.changes[1].why);
-    }
-
-    #[test]
-    fn custom_resources_need_a_consent_unless_they_belong_to_a_component() {
-        let plan = lab("Database.example.com/shop/orders", applied_object()).plan();
-        assert_eq!((plan.standing(), plan.notes.len()), (Standing::InSync, 1));
-        for settings in
-            ["IPAddressPool.metallb.io/kube-system/a", "CustomResourceDefinition//ipaddresspools.metallb.io"]
-        {
-            assert_eq!(ids(&lab(settings, applied_object()).plan()), [format!("cluster/object/{settings}")]);
-        }
-    }
-
-    #[test]
-    fn a_namespace_is_deleted_only_with_a_consent() {
-        let mut lab = lab(SPACE, applied_object());
-        let plan = lab.plan();
-        assert_eq!(plan.standing(), Standing::InSync);
-        assert!(plan.notes[0].what.contains("`consent = [\"delete Namespace//old\"]`"), "{}", plan.notes[0].what);
-        lab.agree("delete Namespace//old");
-        let plan = lab.plan();
-        assert_eq!(ids(&plan), [format!("cluster/object/{SPACE}")]);
-        assert!(plan.consents.contains("delete Namespace//old"));
-    }
-}
+mod tests;

@@ -152,6 +152,7 @@ async fn apply(work: Work<'_>, action: &Action) -> Result<Applied, Failure> {
         Action::DeleteKeys { certificates, shared } => trust::delete(work, certificates, shared).await,
         Action::ApplyNode { node, object } => objects::node(work, node, object).await,
         Action::DeleteObject { key, before } => objects::delete(work, key, before).await,
+        Action::AwaitRollout { key } => objects::await_rollout(work, key).await,
         Action::EncryptSecrets { key } => encryption::encrypt_secrets(work, *key).await,
         Action::ForgetAuthorities { kubernetes, front_proxy } => {
             extensions::forget_authorities(work, *kubernetes, *front_proxy).await

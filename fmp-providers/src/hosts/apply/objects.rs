@@ -122,6 +122,11 @@ pub(super) async fn delete(work: Work<'_>, key: &str, before: &str) -> Result<Ap
     run_on_any_main(work, SCRIPT, &["delete", key, before], &Secret::new([])).await
 }
 
+/// Waits until the pods of the workload `key` are ready.
+pub(super) async fn await_rollout(work: Work<'_>, key: &str) -> Result<Applied, Failure> {
+    run_on_any_main(work, SCRIPT, &["rollout", key], &Secret::new([])).await
+}
+
 /// Adds FMP's label and the manifest's digest to an object. The object that stores the cluster's id also gets this id. If the planner
 /// has left out fields, the object has the digest of the whole manifest already.
 fn mark(object: &mut Value, key: &str, digest: &Digest) -> Option<()> {

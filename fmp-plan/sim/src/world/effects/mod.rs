@@ -160,6 +160,8 @@ impl World {
             Action::DeleteKeys { certificates, shared } => self.delete_keys(node()?, certificates, shared),
             Action::ApplyNode { node, object } => self.apply_node(by, node.as_str(), object),
             Action::DeleteObject { key, before } => self.delete_object(by, key, before),
+            // The world has no pods of workloads.
+            Action::AwaitRollout { .. } => self.check_api(by).map(|()| Applied::Done),
             Action::EncryptSecrets { key } => self.encrypt_secrets(by, *key),
             Action::ForgetAuthorities { .. } => self.forget_authorities(by),
             Action::ApplyObject { key, manifest, .. } => self.apply_object(by, key, *manifest, cx),

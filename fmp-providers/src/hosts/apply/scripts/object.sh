@@ -2,6 +2,7 @@
 #   node NODE TAINT…                    applies a Node object, adds these taints, and removes those that end with `-`
 #   apply KEY FIELD…                    applies any object; takes over only these fields from other managers
 #   hook KEY                            applies a Job and waits for its end
+#   rollout KEY                         waits until the pods of a workload are ready
 #   delete KEY DIGEST                   deletes an object if it was made from the manifest with this digest
 # A key is KIND/NAMESPACE/NAME.
 
@@ -216,6 +217,18 @@ case $how in
         begin
         unlock
         await_job
+        ;;
+    rollout)
+        # If this apiserver does not answer, another main can be asked.
+        api get "$kind" "$name" "$namespace" -o name >/dev/null || exit 1
+        begin
+        unlock
+        kubectl --kubeconfig="$config" --server=https://127.0.0.1:6443 rollout status --timeout=12m "$kind/$name" "$namespace" \
+            >/dev/null || {
+            printf '%s is not ready, so no object is deleted; see `fmp kubectl -- get pods %s`\n' "$what" "$namespace" >&2
+            echo "if it can't start beside the workload that it replaces, delete that one with \`fmp kubectl\`" >&2
+            exit 1
+        }
         ;;
     delete)
         # shellcheck disable=SC2086
