@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use fmp_bundle::{Manifest, Selection, Store, lock::SourceKind};
-use fmp_core::{KubeVersion, bundle::Lock, upgrade::earlier_artifacts};
+use fmp_core::{KubeVersion, bundle::Lock, spec::Spec, upgrade::earlier_artifacts};
 use miette::miette;
 
 use super::{Event, Options};
+use crate::{Files, cluster::manifests::render_for_upgrade};
 
 /// A function that builds a manifest. The result must have the digests of the lock, if there is one.
 type Make<'a> = &'a dyn Fn(&Manifest, Option<&Lock>) -> miette::Result<Lock>;
@@ -68,6 +69,15 @@ impl Builder<'_> {
         (self.events)(Event::Note(format!("Kubernetes {version}:")));
         Ok(only(&(self.make)(&manifest, known)?, names))
     }
+}
+
+/// Returns `spec` with what its charts make during the upgrade. They may name another image for each version.
+pub(super) fn with_charts(files: &Files, spec: &Spec, options: &Options, previous: Option<&Lock>) -> Spec {
+    let (to, mut spec) = (spec.kubernetes, spec.clone());
+    if let Some(from) = options.upgrade_from.or_else(|| start(previous?, to)) {
+        render_for_upgrade(files, &mut spec, earlier_artifacts(from, to).into_iter().map(|(version, _)| version));
+    }
+    spec
 }
 
 /// The version from which a cluster with the `previous` lock comes, if its upgrade to `to` has several hops.

@@ -75,6 +75,8 @@ fn build(
     // `--update` also replaces a damaged lock.
     let previous = lock::read(&lock_path).or_else(|error| if options.update { Ok(None) } else { Err(error) })?;
     let locked = previous.as_ref().filter(|_| !options.update);
+    let spec = spec.map(|spec| earlier::with_charts(files, spec, options, previous.as_ref()));
+    let spec = spec.as_ref();
     let description = bundle_description(files, options.manifest.as_deref(), spec)?;
     let mut with_images = description.clone();
     // Without a specification, the images of charts stay as the lock has them.

@@ -3,7 +3,7 @@
 pub(crate) mod checkout;
 mod connections;
 mod files;
-mod manifests;
+pub(crate) mod manifests;
 pub(crate) mod referenced_files;
 mod simulated_lock;
 pub(crate) mod text;
@@ -91,8 +91,9 @@ impl Cluster {
         Self::new(files.read_machines()?, files)
     }
 
-    fn new(Content { spec, text, unread, secret_values }: Content, files: Files) -> Result<Self> {
+    fn new(Content { mut spec, text, unread, secret_values }: Content, files: Files) -> Result<Self> {
         let lock = files.lock_for(&spec)?;
+        manifests::render_for_upgrade(&files, &mut spec, lock.earlier().keys().copied());
         let (credentials, storage_keys) = match spec.environment {
             Environment::Sim => (None, None),
             Environment::Local | Environment::Ssh => (

@@ -4,7 +4,9 @@
 //! manifests are reported as unread, so that the plan does not delete the objects in them. A folder may also have a
 //! kustomization or a chart.
 
+mod complaint;
 mod encrypted;
+mod ignored;
 mod programs;
 mod rendered;
 
@@ -21,7 +23,7 @@ use fmp_core::{
         self, Folder, ManifestFile, Manifests, Unread, Unused,
         sops::{self, SecretValues},
     },
-    spec,
+    spec::{self, Spec},
 };
 use miette::{IntoDiagnostic, WrapErr, miette};
 
@@ -59,13 +61,23 @@ pub(super) fn read_all(
     let mut reader = ManifestReader { files, folder, named, unread: Unread::default() };
     let mut folders: Vec<(Folder, Option<_>)> = Vec::new();
     for (name, path) in &paths {
-        folders.push(match Package::in_folder(&folder.join(path)) {
-            Some(package) => {
-                package.empty_files(&folder.join(path)).iter().for_each(|file| reader.add_unread(file, Unused::Empty));
-                package.render(files, name, &folder.join(path), kubernetes()?)?
+        let place = folder.join(path);
+        let package = Package::in_folder(&place);
+        let doubt = reader.doubt(&place, package.as_ref());
+        let (mut content, release) = match (package, &doubt) {
+            (Some(package), _) => {
+                package.empty_files(&place).iter().for_each(|file| reader.add_unread(file, Unused::Empty));
+                package.render(files, name, &place, kubernetes()?)?
             }
-            None => (reader.objects(path)?, None),
-        });
+            (None, Some(until)) => {
+                (reader.objects(path).map_err(|_| miette!("{path} can't be read until {until}"))?, None)
+            }
+            (None, None) => (reader.objects(path)?, None),
+        };
+        if let Some(until) = doubt {
+            content.origins.doubt(name, until);
+        }
+        folders.push((content, release));
     }
     // The first chart in a namespace brings it, unless a manifest does.
     for at in 0..folders.len() {
@@ -85,6 +97,24 @@ pub(super) fn read_all(
         all.manifests = all.manifests.with_folder(path, content);
     }
     Ok(all)
+}
+
+/// Renders the charts of `spec` for the earlier `versions` through which an upgrade takes the control plane.
+pub(crate) fn render_for_upgrade(files: &Files, spec: &mut Spec, versions: impl IntoIterator<Item = KubeVersion>) {
+    for version in versions.into_iter().filter(|version| version.minor < spec.kubernetes.minor) {
+        for (name, last) in &spec.components.manifests {
+            let place = files.folder().join(&last.path);
+            let Some(chart @ (Package::Chart | Package::PackedCharts(_))) = Package::in_folder(&place) else {
+                continue;
+            };
+            // A chart may require a later version. It then waits for that version, and the upgrade goes on.
+            let objects = chart.render(files, name, &place, version).ok().map(|(mut content, _)| {
+                last.objects.iter().filter(|it| it.kind() == "Namespace").for_each(|it| content.insert(it.clone()));
+                content.objects
+            });
+            spec.origins.set_earlier(name, version, objects);
+        }
+    }
 }
 
 /// The names of the programs that the folders of manifests need on this computer. `text` is the content of `cluster.toml`.
@@ -110,6 +140,20 @@ struct ManifestReader<'a> {
 }
 
 impl ManifestReader<'_> {
+    /// What the user has to do first, if a file in `folder` is meant to change its objects and is not read.
+    fn doubt(&self, folder: &Path, package: Option<&Package>) -> Option<String> {
+        match package {
+None => ignored::misnamed_package(folder).map(|(file, right)| {
+format!("you rename {} to {right}, or remove it", self.relative_name(&file))
+}),
+Some(Package::Chart | Package::PackedCharts(_)) => ignored::other_values(folder).map(|file| {
+let file = self.relative_name(&file);
+format!("you move the values in {file} into values.yaml, or name the file in .helmignore: helm does not read it")
+}),
+Some(Package::Kustomization) => None,
+}
+    }
+
     /// Reads the objects in one folder.
     fn objects(&mut self, path: &str) -> miette::Result<Folder> {
         let listed = sorted_entries(&self.folder.join(path)).into_diagnostic();

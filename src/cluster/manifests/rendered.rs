@@ -12,27 +12,27 @@ use fmp_core::{
     manifest::{
         self, Folder, ManifestFile,
         chart::{self, Release},
-        schema,
+        schema, sops,
     },
 };
 use miette::{IntoDiagnostic as _, miette};
 
-use super::{programs, read, sorted_entries};
+use super::{complaint, ignored, programs, read, sorted_entries};
 use crate::Files;
 
 /// The names under which kustomize looks for its file.
 const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 
-const CHART: &str = "Chart.yaml";
-const VALUES: &str = "values.yaml";
+pub(super) const CHART: &str = "Chart.yaml";
+pub(super) const VALUES: &str = "values.yaml";
 
 /// The content of a folder from which a program makes the objects.
 pub(super) enum Package {
     Kustomization,
     /// The folder is a chart.
     Chart,
-    /// The folder has a packed chart at this path, and perhaps values for it.
-    PackedChart(PathBuf),
+    /// The folder has packed charts at these paths, and perhaps values. Only one chart is allowed.
+    PackedCharts(Vec<PathBuf>),
 }
 
 impl Package {
@@ -45,19 +45,17 @@ impl Package {
             return Some(Self::Chart);
         }
         let entries = sorted_entries(folder).ok()?;
-        let mut archives = entries.iter().filter(|entry| entry.extension() == Some(OsStr::new("tgz")));
-        let has_manifests = entries.iter().any(|entry| super::is_manifest(entry) && !entry.ends_with(VALUES));
-        match (archives.next(), archives.next()) {
-            (Some(archive), None) if !has_manifests => Some(Self::PackedChart(archive.clone())),
-            _ => None,
-        }
+        let archives: Vec<_> =
+            entries.iter().filter(|entry| entry.extension() == Some(OsStr::new("tgz"))).cloned().collect();
+        let has_manifests = entries.iter().any(|entry| super::is_manifest(entry) && !ignored::has_values(entry));
+        (!archives.is_empty() && !has_manifests).then_some(Self::PackedCharts(archives))
     }
 
     /// The name of the program that renders the package.
     pub(super) const fn program(&self) -> &'static str {
         match self {
             Self::Kustomization => "kubectl",
-            Self::Chart | Self::PackedChart(_) => "helm",
+            Self::Chart | Self::PackedCharts(_) => "helm",
         }
     }
 
@@ -88,10 +86,18 @@ impl Package {
                 return Ok((manifest::parse_rendered(&ManifestFile { name: shown, text })?, None));
             }
             Self::Chart => (absolute(folder)?, read(&folder.join(CHART))?, None),
-            Self::PackedChart(archive) => (absolute(archive)?, String::new(), Some(absolute(&folder.join(VALUES))?)),
+            Self::PackedCharts(archives) => {
+                let [archive] = &archives[..] else {
+                    return Err(miette!(help = "keep one of them", "{shown} has {} packed charts", archives.len()));
+                };
+                (absolute(archive)?, String::new(), Some(absolute(&folder.join(VALUES))?))
+            }
         };
         if let Some(file) = misnamed_values(folder) {
             return Err(miette!(help = format!("rename it to {VALUES}"), "helm would not read {}", file.display()));
+        }
+        if let Some(file) = encrypted_values(folder) {
+            return Err(miette!(help = sops::ONLY_SECRETS, "{} is encrypted with SOPS", file.display()));
         }
         let release = Release::new(name, &description);
         let template = || {
@@ -115,8 +121,18 @@ impl Package {
     fn output(&self, command: &mut Command, folder: &str) -> miette::Result<String> {
         let ended = programs::run(command, self.program())?;
         if ended.status != Some(0) {
-            let help = "FMP renders without a network, so everything that the folder needs has to be on this computer";
-            return Err(miette!(help = help, "{} can't render {folder}: {}", self.program(), ended.errors));
+            let by_hand = match self {
+                Self::Kustomization => format!("kubectl kustomize {folder}"),
+                Self::Chart => format!("helm template {folder}"),
+                Self::PackedCharts(_) => format!("helm template {folder}/*.tgz --values {folder}/{VALUES}"),
+            };
+            let help = format!(
+                "`{by_hand}` prints the whole message, which may quote a password. FMP renders without a network, so \
+                 everything that the folder needs has to be on this computer"
+            );
+            let parts: String =
+                complaint::without_values(&ended.errors).iter().map(|part| format!(": {part}")).collect();
+            return Err(miette!(help = help, "{} can't render {folder}{parts}", self.program()));
         }
         let text = String::from_utf8(ended.output.expose().to_vec()).into_diagnostic()?;
         if text.lines().all(|line| line.trim_start_matches('-').trim().is_empty() || line.starts_with('#')) {
@@ -133,6 +149,14 @@ fn misnamed_values(folder: &Path) -> Option<PathBuf> {
         file.file_name().is_some_and(|name| name.to_string_lossy().to_lowercase().starts_with("values.y"))
     };
     sorted_entries(folder).ok()?.into_iter().find(is_similar).filter(|_| !folder.join(VALUES).exists())
+}
+
+/// An encrypted `values.yaml` of the chart in `folder` or of its subcharts. helm would take the ciphertext for the values.
+fn encrypted_values(folder: &Path) -> Option<PathBuf> {
+    let own = Some(folder.join(VALUES)).filter(|file| read(file).is_ok_and(|text| sops::is_encrypted(&text)));
+    // Links to folders could form a loop.
+    let subcharts = sorted_entries(&folder.join("charts")).ok().filter(|_| !folder.is_symlink()).unwrap_or_default();
+    own.or_else(|| subcharts.iter().find_map(|subchart| encrypted_values(subchart)))
 }
 
 /// The flags that tell a chart what this version of Kubernetes has. Versions of the API that are off by default are left out.
