@@ -6,16 +6,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use fmp_bundle::saved::{Flaw, Image, Saved};
 use fmp_core::{
     manifest::ManifestFile,
     platform::{DESCRIPTION, SUMS},
 };
 use miette::{IntoDiagnostic as _, WrapErr as _, miette};
 
-use super::{
-    Report, argument,
-    saved::{Flaw, Image, Saved},
-};
+use super::{Report, argument};
 use crate::cluster::text;
 
 /// The files that make their folder an input for Helm or kustomize.

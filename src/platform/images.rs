@@ -6,13 +6,10 @@ use std::{
 };
 
 use fmp_bundle::path_without_dots;
+use fmp_bundle::saved::{Image, PLATFORM};
 use fmp_core::resource::{ImageName, full_reference};
 
-use super::{
-    Decisions, NameOfImage, Report, argument, listed,
-    pods::Needs,
-    saved::{Image, PLATFORM},
-};
+use super::{Decisions, NameOfImage, Report, argument, listed, pods::Needs};
 
 /// The number of digits with which Docker prints the ID of an image.
 const ID_DIGITS: usize = 12;

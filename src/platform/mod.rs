@@ -9,7 +9,6 @@ mod folder;
 mod images;
 mod objects;
 mod pods;
-mod saved;
 mod secrets;
 mod write;
 

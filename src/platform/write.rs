@@ -8,6 +8,7 @@ use std::{
     path::Path,
 };
 
+use fmp_bundle::saved::{Image, Part};
 use fmp_core::{
     Digest,
     platform::{DESCRIPTION, DatabaseSet, SUMS, WebEntrance},
@@ -16,11 +17,7 @@ use fmp_core::{
 use miette::{IntoDiagnostic as _, WrapErr as _, miette};
 use sha2::{Digest as _, Sha256};
 
-use super::{
-    images::last_word,
-    objects::Described,
-    saved::{Image, Part},
-};
+use super::{images::last_word, objects::Described};
 use crate::cluster::referenced_files::read_archive;
 
 /// The folder of the objects that don't belong to a database.

@@ -35,6 +35,8 @@ mod hash;
 pub mod lock;
 mod manifest;
 mod retry;
+#[doc(hidden)]
+pub mod saved;
 mod source;
 mod store;
 mod tool;

@@ -8,78 +8,36 @@
 use std::{
     collections::BTreeMap,
     fs::File,
-    io::{self, Read, Seek, SeekFrom, Write},
+    io::{self, Write},
     path::{Path, PathBuf},
 };
 
-use fmp_core::{Digest, resource::full_reference};
-use serde::{Deserialize, Serialize};
+use fmp_core::Digest;
+use serde::Serialize;
 use tar::{EntryType, Header};
 
 use super::SourceError;
-use crate::{hash::Hashed, path_without_dots};
+use crate::saved::{Descriptor, Document, Flaw, NAME_ANNOTATIONS, Part, Saved};
 
 const MANIFEST_TYPE: &str = "application/vnd.oci.image.manifest.v1+json";
 const CONFIG_TYPE: &str = "application/vnd.oci.image.config.v1+json";
 const LAYER_TYPE: &str = "application/vnd.oci.image.layer.v1.tar";
 
-/// The size in bytes of the largest manifest that registries accept.
-const MAX_TEXT_BYTES: u64 = 4 << 20;
-
-/// The deepest nesting of indexes that FMP follows. An index inside an index is rare, and a third level was never seen.
-const MAX_NESTED_INDEXES: usize = 3;
-
-/// A reference to a blob, by the blob's digest.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Descriptor {
-    media_type: Option<String>,
-    digest: Digest,
-    size: u64,
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    annotations: BTreeMap<String, String>,
-    #[serde(default, skip_serializing)]
-    platform: Option<Platform>,
-}
-
-impl Descriptor {
-    /// Whether the blob is for Linux on x86-64, which is the only platform of FMP.
-    fn is_for_linux_amd64(&self) -> bool {
-        self.platform.as_ref().is_none_or(|own| own.os == "linux" && own.architecture == "amd64")
-    }
-}
-
-#[derive(Debug, Clone, Deserialize)]
-struct Platform {
-    architecture: String,
-    os: String,
-}
-
 /// The index of an OCI layout, or of an image for several platforms.
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Index {
     schema_version: u32,
     manifests: Vec<Descriptor>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Manifest {
     schema_version: u32,
     media_type: Option<String>,
     config: Descriptor,
     layers: Vec<Descriptor>,
-}
-
-/// One image in the `manifest.json` of an archive that `docker save` has written
-/// (<https://github.com/moby/docker-image-spec/blob/main/v1.2.md#combined-image-json--filesystem-changeset-format>).
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct DockerImage {
-    config: String,
-    repo_tags: Option<Vec<String>>,
-    layers: Vec<String>,
 }
 
 /// A range of bytes in a file, such as one layer of an image.
@@ -93,41 +51,28 @@ pub(super) struct FileRange {
 }
 
 impl FileRange {
-    fn open(&self) -> io::Result<io::Take<File>> {
-        let mut file = File::open(&self.path)?;
-        file.seek(SeekFrom::Start(self.offset))?;
-        Ok(file.take(self.size))
+    fn of(part: &Part) -> io::Result<Self> {
+        Ok(Self { digest: part.computed_digest()?, size: part.size, path: part.file.clone(), offset: part.offset })
     }
 
-    fn text(&self) -> io::Result<Vec<u8>> {
-        let mut text = Vec::new();
-        self.open()?.take(MAX_TEXT_BYTES).read_to_end(&mut text)?;
-        Ok(text)
+    fn part(&self) -> Part {
+        Part { file: self.path.clone(), offset: self.offset, size: self.size, digest: Some(self.digest) }
     }
 
-    /// Returns the media type of a layer. The first bytes of the layer show how the layer is compressed.
-    fn layer_type(&self) -> io::Result<String> {
-        let mut magic = Vec::new();
-        self.open()?.take(4).read_to_end(&mut magic)?;
-        Ok(match magic.as_slice() {
-            [0x1f, 0x8b, ..] => format!("{LAYER_TYPE}+gzip"),
-            [0x28, 0xb5, 0x2f, 0xfd] => format!("{LAYER_TYPE}+zstd"),
-            _ => LAYER_TYPE.to_owned(),
-        })
+    fn as_layer(&self) -> io::Result<Descriptor> {
+        let suffix = self.part().compression()?.map(|name| format!("+{name}")).unwrap_or_default();
+        Ok(self.descriptor(&format!("{LAYER_TYPE}{suffix}")))
     }
 
-    fn descriptor(&self, media_type: String) -> Descriptor {
-        let (digest, size) = (self.digest, self.size);
-        Descriptor { media_type: Some(media_type), digest, size, annotations: BTreeMap::new(), platform: None }
+    fn descriptor(&self, media_type: &str) -> Descriptor {
+        Descriptor::new(media_type, self.digest, self.size)
     }
 }
 
 /// Writes an image with the configuration `config` and the single layer `layer` to `to`.
 pub(super) fn compose(to: &Path, reference: &str, config: &[u8], layer: &FileRange) -> io::Result<()> {
-    let size = config.len() as u64;
-    let config_described = FileRange { digest: Digest::of(config), size, path: PathBuf::new(), offset: 0 }
-        .descriptor(CONFIG_TYPE.to_owned());
-    let manifest = manifest_of(config_described, vec![layer.descriptor(layer.layer_type()?)])?;
+    let described = Descriptor::new(CONFIG_TYPE, Digest::of(config), config.len() as u64);
+    let manifest = manifest_of(described, vec![layer.as_layer()?])?;
     write(to, reference, MANIFEST_TYPE, &[&manifest, config], std::slice::from_ref(layer))
 }
 
@@ -139,21 +84,10 @@ fn manifest_of(config: Descriptor, layers: Vec<Descriptor>) -> io::Result<Vec<u8
 /// Writes an OCI layout to `to`. The first of `texts` is the manifest of the image.
 fn write(to: &Path, reference: &str, media_type: &str, texts: &[&[u8]], parts: &[FileRange]) -> io::Result<()> {
     let manifest = texts[0];
-    let named = |key: &str, value: &str| (key.to_owned(), value.to_owned());
-    let index = Index {
-        schema_version: 2,
-        manifests: vec![Descriptor {
-            media_type: Some(media_type.to_owned()),
-            digest: Digest::of(manifest),
-            size: manifest.len() as u64,
-            // containerd reads the image's name from the first annotation. Other programs read it from the second.
-            annotations: BTreeMap::from([
-                named("io.containerd.image.name", reference),
-                named("org.opencontainers.image.ref.name", reference),
-            ]),
-            platform: None,
-        }],
-    };
+    let mut entry = Descriptor::new(media_type, Digest::of(manifest), manifest.len() as u64);
+    // containerd reads the image's name from the first annotation. Other programs read it from the second.
+    entry.annotations = NAME_ANNOTATIONS.map(|key| (key.to_owned(), reference.to_owned())).into();
+    let index = Index { schema_version: 2, manifests: vec![entry] };
     let mut tar = tar::Builder::new(File::create(to)?);
     let index = serde_json::to_vec(&index)?;
     for (name, text) in [("oci-layout", br#"{"imageLayoutVersion":"1.0.0"}"#.as_slice()), ("index.json", &index)] {
@@ -165,7 +99,7 @@ fn write(to: &Path, reference: &str, media_type: &str, texts: &[&[u8]], parts: &
         tar.append(&header(&blob(*digest), EntryType::Regular, text.len() as u64)?, *text)?;
     }
     for (digest, part) in parts.iter().filter(|(digest, _)| !texts.contains_key(digest)) {
-        tar.append(&header(&blob(*digest), EntryType::Regular, part.size)?, part.open()?)?;
+        tar.append(&header(&blob(*digest), EntryType::Regular, part.size)?, part.part().open()?)?;
     }
     tar.into_inner()?.flush()
 }
@@ -190,16 +124,8 @@ pub(super) fn header(name: &str, kind: EntryType, size: u64) -> io::Result<Heade
 
 /// Returns the digest of the manifest in an archive that [`normalise`] or [`compose`] has written.
 pub(crate) fn manifest(path: &Path) -> io::Result<Option<Digest>> {
-    for entry in tar::Archive::new(File::open(path)?).entries()? {
-        let entry = entry?;
-        if entry.path_bytes().as_ref() == b"index.json" {
-            let mut text = Vec::new();
-            entry.take(MAX_TEXT_BYTES).read_to_end(&mut text)?;
-            let index: Index = serde_json::from_slice(&text)?;
-            return Ok(index.manifests.first().map(|manifest| manifest.digest));
-        }
-    }
-    Ok(None)
+    let index = Saved::readable_files(path)?.0.index().map_err(io::Error::other)?;
+    Ok(index.first().map(|manifest| manifest.digest))
 }
 
 /// Converts the image with the name `reference` in the archive `from`, and writes the new archive to `to`. `from` is an OCI
@@ -209,16 +135,14 @@ pub(crate) fn manifest(path: &Path) -> io::Result<Option<Digest>> {
 /// [`SourceError::Image`] if `from` does not contain the image, and [`SourceError::ImageLacks`] if a part of the image is
 /// missing.
 pub(super) fn normalise(from: &Path, reference: &str, to: &Path) -> Result<(), SourceError> {
-    let archive = Archive::read(from).map_err(SourceError::file(from))?;
-    let image = archive.image(reference).map_err(SourceError::file(from))?;
-    let not_there = || SourceError::Image { path: from.to_owned(), reference: reference.to_owned() };
-    let Image { media_type, manifest, config, layers } = image.ok_or_else(not_there)?;
-    let part = |wanted: &Descriptor| {
-        let lacks = || SourceError::ImageLacks { path: from.to_owned(), what: wanted.digest };
-        archive.by_digest(wanted.digest).cloned().ok_or_else(lacks)
-    };
-    let parts = [&config].into_iter().chain(&layers).map(part).collect::<Result<Vec<_>, _>>()?;
-    write(to, reference, &media_type, &[&manifest], &parts).map_err(SourceError::file(to))
+    match read_image(from, reference) {
+        Ok(Some(Image { media_type, manifest, blobs })) => {
+            write(to, reference, &media_type, &[&manifest], &blobs).map_err(SourceError::file(to))
+        }
+        Err(Flaw::Unreadable(error)) => Err(SourceError::file(from)(error)),
+        Err(Flaw::LacksBlob(what)) => Err(SourceError::ImageLacks { path: from.to_owned(), what }),
+        Ok(None) | Err(_) => Err(SourceError::Image { path: from.to_owned(), reference: reference.to_owned() }),
+    }
 }
 
 /// The content of a registry's document: an index or a manifest.
@@ -245,12 +169,13 @@ impl Parts {
 
 /// Reads an index or a manifest. Returns `None` if `text` is neither, or if the index has no image for FMP's platform.
 pub(super) fn read_document(text: &[u8]) -> Option<Pulled> {
-    if let Ok(Manifest { media_type, config, layers, .. }) = serde_json::from_slice(text) {
-        let media_type = media_type.unwrap_or_else(|| MANIFEST_TYPE.to_owned());
-        return Some(Pulled::Manifest(Parts { media_type, config, layers }));
+    match serde_json::from_slice(text).ok()? {
+        Document { media_type, config: Some(config), layers: Some(layers), .. } => {
+            let media_type = media_type.unwrap_or_else(|| MANIFEST_TYPE.to_owned());
+            Some(Pulled::Manifest(Parts { media_type, config, layers }))
+        }
+        index => index.own_child().map(|child| Pulled::Child(child.digest)),
     }
-    let index: Index = serde_json::from_slice(text).ok()?;
-    index.manifests.into_iter().find(Descriptor::is_for_linux_amd64).map(|child| Pulled::Child(child.digest))
 }
 
 /// Writes an image whose parts were downloaded. The image keeps its own manifest.
@@ -268,102 +193,27 @@ pub(super) fn write_pulled(
 struct Image {
     media_type: String,
     manifest: Vec<u8>,
-    config: Descriptor,
-    layers: Vec<Descriptor>,
+    /// The configuration, and then the layers.
+    blobs: Vec<FileRange>,
 }
 
-/// The files in an archive, by name. FMP computes the digest of each file and does not rely on digests in file names.
-struct Archive {
-    parts: BTreeMap<PathBuf, FileRange>,
-}
-
-impl Archive {
-    /// Reads the archive once from beginning to end. If the file is not an archive, the result has no files.
-    fn read(path: &Path) -> io::Result<Self> {
-        let mut parts = BTreeMap::new();
-        let mut links = Vec::new();
-        for entry in tar::Archive::new(File::open(path)?).entries()? {
-            // An entry that can't be read marks the end of the archive, or a file that is not an archive.
-            let Ok(mut entry) = entry else { break };
-            let name = path_without_dots(&entry.path()?);
-            let target = entry.link_name()?.map(std::borrow::Cow::into_owned);
-            match (entry.header().entry_type(), target) {
-                (EntryType::Regular, _) => {
-                    let (offset, size) = (entry.raw_file_position(), entry.size());
-                    let mut hashed = Hashed::new(io::sink());
-                    io::copy(&mut entry, &mut hashed)?;
-                    let digest = hashed.finish().1;
-                    parts.insert(name, FileRange { digest, size, path: path.to_owned(), offset });
-                }
-                // Some versions of `docker save` write a layer once, and links to this layer.
-                (EntryType::Symlink, Some(target)) => {
-                    let folder = name.parent().map_or_else(PathBuf::new, Path::to_owned);
-                    links.push((name, path_without_dots(&folder.join(target))));
-                }
-                (EntryType::Link, Some(target)) => links.push((name, path_without_dots(&target))),
-                _ => {}
-            }
-        }
-        for (name, target) in links {
-            if let Some(part) = parts.get(&target).cloned() {
-                parts.insert(name, part);
-            }
-        }
-        Ok(Self { parts })
-    }
-
-    fn by_digest(&self, digest: Digest) -> Option<&FileRange> {
-        self.parts.values().find(|part| part.digest == digest)
-    }
-
-    fn image(&self, reference: &str) -> io::Result<Option<Image>> {
-        if let Some(found) = self.image_in_layout(reference)? {
-            return Ok(Some(found));
-        }
-        self.image_in_docker_archive(reference)
-    }
-
-    /// Returns the image with the name `reference` in the index of an OCI layout, for FMP's platform.
-    fn image_in_layout(&self, reference: &str) -> io::Result<Option<Image>> {
-        let Some(index) = self.json::<Index>("index.json")? else { return Ok(None) };
-        let is_named = |found: &Descriptor| found.annotations.values().any(|name| full_reference(name) == reference);
-        let Some(mut at) = index.manifests.into_iter().find(is_named) else { return Ok(None) };
-        for _ in 0..MAX_NESTED_INDEXES {
-            let Some(part) = self.by_digest(at.digest) else { return Ok(None) };
-            let text = part.text()?;
-            if let Ok(Manifest { media_type, config, layers, .. }) = serde_json::from_slice(&text) {
-                let media_type = media_type.or(at.media_type).unwrap_or_else(|| MANIFEST_TYPE.to_owned());
-                return Ok(Some(Image { media_type, manifest: text, config, layers }));
-            }
-            let Ok(index) = serde_json::from_slice::<Index>(&text) else { return Ok(None) };
-            let Some(next) = index.manifests.into_iter().find(Descriptor::is_for_linux_amd64) else { return Ok(None) };
-            at = next;
-        }
-        Ok(None)
-    }
-
-    /// Returns the image with the name `reference` in an archive of `docker save`. Such an image has no manifest in the form that
-    /// registries use, so this function creates one.
-    fn image_in_docker_archive(&self, reference: &str) -> io::Result<Option<Image>> {
-        let images = self.json::<Vec<DockerImage>>("manifest.json")?.unwrap_or_default();
-        let is_named =
-            |image: &DockerImage| image.repo_tags.iter().flatten().any(|name| full_reference(name) == reference);
-        let Some(DockerImage { config, layers, .. }) = images.into_iter().find(is_named) else { return Ok(None) };
-        let Some(config) = self.parts.get(&path_without_dots(Path::new(&config))) else { return Ok(None) };
-        let mut described = Vec::new();
-        for layer in &layers {
-            let Some(layer) = self.parts.get(&path_without_dots(Path::new(layer))) else { return Ok(None) };
-            described.push(layer.descriptor(layer.layer_type()?));
-        }
-        let config = config.descriptor(CONFIG_TYPE.to_owned());
-        let manifest = manifest_of(config.clone(), described.clone())?;
-        Ok(Some(Image { media_type: MANIFEST_TYPE.to_owned(), manifest, config, layers: described }))
-    }
-
-    fn json<T: for<'de> Deserialize<'de>>(&self, name: &str) -> io::Result<Option<T>> {
-        let Some(part) = self.parts.get(Path::new(name)) else { return Ok(None) };
-        Ok(serde_json::from_slice(&part.text()?).ok())
-    }
+/// Reads an image, and computes the digest of each part. An image of `docker save` gets a manifest in the form that registries use.
+fn read_image(archive: &Path, reference: &str) -> Result<Option<Image>, Flaw> {
+    let Some(files) = Saved::readable_files(archive)?.0.image_named(reference)? else { return Ok(None) };
+    let parts = [&files.config].into_iter().chain(&files.layers);
+    let Some((manifest, media_type)) = &files.manifest else {
+        let blobs: Vec<FileRange> = parts.map(FileRange::of).collect::<Result<_, _>>()?;
+        let layers = blobs[1..].iter().map(FileRange::as_layer).collect::<Result<_, _>>()?;
+        let manifest = manifest_of(blobs[0].descriptor(CONFIG_TYPE), layers)?;
+        return Ok(Some(Image { media_type: MANIFEST_TYPE.to_owned(), manifest, blobs }));
+    };
+    let checked = |part: &Part| {
+        let found = FileRange::of(part)?;
+        part.digest.filter(|stated| *stated != found.digest).map_or(Ok(found), |stated| Err(Flaw::LacksBlob(stated)))
+    };
+    checked(manifest)?;
+    let media_type = media_type.as_deref().unwrap_or(MANIFEST_TYPE).to_owned();
+    Ok(Some(Image { media_type, manifest: manifest.text()?, blobs: parts.map(checked).collect::<Result<_, _>>()? }))
 }
 
 #[cfg(test)]
@@ -395,7 +245,8 @@ mod tests {
     fn normalised_parts(folder: &Path, from: &Path) -> Result<BTreeMap<PathBuf, FileRange>, SourceError> {
         let to = folder.join("normal");
         normalise(from, PAUSE, &to)?;
-        Ok(Archive::read(&to).unwrap().parts)
+        let (saved, _) = Saved::readable_files(&to).unwrap();
+        Ok(saved.paths().map(|name| (name.clone(), FileRange::of(saved.file(name).unwrap()).unwrap())).collect())
     }
 
     const SAVED: &str = r#"[{"Config":"c.json","RepoTags":["other:1"],"Layers":[]},
@@ -411,10 +262,10 @@ mod tests {
             assert_eq!(*name, Path::new(&blob(part.digest)), "a name says what is there");
         }
         let noted = manifest(&folder.path().join("normal")).unwrap().unwrap();
-        let text = Archive { parts }.by_digest(noted).unwrap().text().unwrap();
-        let read: Manifest = serde_json::from_slice(&text).unwrap();
-        assert_eq!((read.config.digest, read.layers.len()), (Digest::of("{}"), 2));
-        assert_eq!(read.layers[0].media_type.as_deref(), Some("application/vnd.oci.image.layer.v1.tar+gzip"));
+        let text = parts[Path::new(&blob(noted))].part().text().unwrap();
+        let read: serde_json::Value = serde_json::from_slice(&text).unwrap();
+        assert_eq!(read["config"]["digest"], Digest::of("{}").to_string());
+        assert_eq!(read["layers"][1]["mediaType"], "application/vnd.oci.image.layer.v1.tar+gzip");
     }
 
     /// Docker before version 25 writes names as a person types them.
@@ -430,8 +281,7 @@ mod tests {
     fn layout(folder: &Path, with_layer: bool) -> PathBuf {
         let layer = FileRange { digest: Digest::of("l"), size: 1, path: PathBuf::new(), offset: 0 };
         let config = FileRange { digest: Digest::of("{}"), size: 2, ..layer.clone() };
-        let own =
-            manifest_of(config.descriptor(CONFIG_TYPE.into()), vec![layer.descriptor(LAYER_TYPE.into())]).unwrap();
+        let own = manifest_of(config.descriptor(CONFIG_TYPE), vec![layer.descriptor(LAYER_TYPE)]).unwrap();
         let child = |architecture: &str, digest: Digest| {
             format!(r#"{{"digest":"{digest}","size":9,"platform":{{"os":"linux","architecture":"{architecture}"}}}}"#)
         };
