@@ -10,6 +10,7 @@ mod simulated;
 mod snapshot;
 mod storage;
 mod trial;
+mod unpack;
 mod workspace;
 
 use std::{

@@ -11,7 +11,7 @@ use fmp_core::{
 };
 use miette::{IntoDiagnostic as _, WrapErr as _, miette};
 
-use super::{Mains, OpenBackup, archive::write_private_file, trial, workspace::Workspace};
+use super::{Mains, OpenBackup, trial, unpack::write_private_file, workspace::Workspace};
 use crate::{Cluster, Connections};
 
 /// The beginning of every file that age has encrypted.
