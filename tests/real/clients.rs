@@ -37,7 +37,7 @@ use crate::{
 const NODE_PORT: u16 = 30081;
 
 /// The object that the client of the API writes and reads, as in the fixture.
-const CONFIG_MAP: &str = "written-by-a-client";
+pub(crate) const CONFIG_MAP: &str = "written-by-a-client";
 
 /// The time from the beginning of one request to the beginning of the next one. A request is later if all senders still wait.
 const INTERVAL: Duration = Duration::from_millis(50);

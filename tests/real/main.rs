@@ -37,6 +37,7 @@ mod lab;
 mod lost_quorum;
 mod main_off;
 mod manifests;
+mod next_platform;
 mod objects;
 mod packages;
 mod places;
@@ -135,6 +136,7 @@ const CHECKS: &[Check] = &[
     Check { name: "real_full_accept", begin: Begin::InSync, minutes: 30, run: accept::run },
     Check { name: "real_full_disrupt", begin: Begin::InSync, minutes: 30, run: accept::run_with_disruptions },
     Check { name: "real_full_charts", begin: Begin::InSync, minutes: 20, run: charts::run },
+    Check { name: "real_full_next_platform", begin: Begin::InSync, minutes: 20, run: next_platform::run },
     Check { name: "real_full_ingress", begin: Begin::InSync, minutes: 15, run: ingress::run },
     Check { name: "real_full_services", begin: Begin::InSync, minutes: 15, run: services::run },
     Check { name: "real_full_images", begin: Begin::Nothing, minutes: 30, run: images::run },

@@ -73,7 +73,7 @@ pub(crate) fn import(lab: &Lab, node: &str, reference: &str, archive: Vec<u8>) {
 
 /// Returns the path of a static busybox, which needs no library and runs in an image and on every machine. It comes from this
 /// computer or from Debian's package.
-fn static_busybox(lab: &Lab) -> PathBuf {
+pub(crate) fn static_busybox(lab: &Lab) -> PathBuf {
     let has_no_library = |path: &Path| {
         let mut ldd = Command::new("ldd");
         ldd.arg(path).env("LC_ALL", "C");
