@@ -1,5 +1,7 @@
 //! Tests of the user's own objects: refusals, fields of controllers, Jobs, hooks and Secrets.
 
+mod releases;
+
 use fmp_core::{
     Secret,
     manifest::{self, FieldPath, Folder, ManifestFile, Manifests, Unread, chart, sops::DecryptedFile},
