@@ -76,10 +76,16 @@ impl Hop {
 
     /// The specification `target` with the versions of this hop.
     pub fn spec<'a>(&self, target: &'a Spec) -> Cow<'a, Spec> {
+        self.spec_with_charts_for(target, self.control_plane)
+    }
+
+    /// Like [`spec`](Self::spec), with the objects that charts make for the control plane that is `running`.
+    #[doc(hidden)]
+    pub fn spec_with_charts_for<'a>(&self, target: &'a Spec, running: KubeVersion) -> Cow<'a, Spec> {
         if self.kubelets == target.kubernetes {
             Cow::Borrowed(target)
         } else {
-            Cow::Owned(target.with_earlier_versions(self.control_plane, self.kubelets))
+            Cow::Owned(target.with_earlier_versions(self.control_plane, self.kubelets).with_charts_for(running))
         }
     }
 

@@ -31,9 +31,7 @@ pub fn candidates(spec: &Spec, observed: &Observed) -> Vec<Object> {
 pub fn candidates_on_route(spec: &Spec, route: &Route, observed: &Observation) -> Vec<Object> {
     let Fact::Known(api) = &observed.api else { return Vec::new() };
     let mut found = BTreeMap::new();
-    // The plan is for the hop that the cluster has reached, or else for the next one.
-    for hop in route.hops().iter().skip(upgrade::reached_hop(spec, route, observed)).take(2) {
-        let spec = hop.spec(spec);
+    for (hop, spec) in upgrade::next_hops(spec, route.hops(), observed, &observed.details) {
         // The planner reports what the bundle lacks.
         for object in among(&spec, api, &role::wanted_objects(&spec, &hop.lock).unwrap_or_default()) {
             found.entry(object.key.clone()).or_insert(object);

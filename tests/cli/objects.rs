@@ -189,7 +189,7 @@ fn a_chart_follows_the_control_plane_through_an_upgrade() {
     site.apply();
     ["outage main-1", "outage work-1"].iter().for_each(|consent| site.agree(consent));
     site.0.replace_text("cluster.toml", "1.29.15", "1.32.13");
-    says(&site.run("plan", 2), &[], &["ConfigMap/default/v1.32"]);
+    says(&site.run("plan", 2), &[], &["ConfigMap/default/"]);
     site.write("app/fails-v1.30.14", "Error: chart requires kubeVersion: >=1.31.0-0");
     says(&site.run("apply --yes", 0), &["ConfigMap/default/v1.31"], &[]);
     assert_eq!(site.objects_in("default"), ["ConfigMap/default/v1.32.13"]);
@@ -254,6 +254,11 @@ fn a_chart_with_values_that_helm_does_not_read_waits() {
     says(&site.run("plan", 3), &["app/values-prod.yaml"], &[]);
     site.write("app/.helmignore", "values-*.yaml\n");
     says(&site.run("plan", 2), &[], &["values-prod"]);
+    site.write("app/Chart.yaml", "maintainers: []\n");
+    site.write("app/values.openshift.yaml", "");
+    site.run("plan", 2);
+    site.write("app/my-values.yaml", "");
+    site.run("plan", 3);
 }
 
 #[test]

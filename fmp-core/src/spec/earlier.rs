@@ -31,13 +31,12 @@ impl Spec {
             fields.retain(|name, value| !without_gate.contains(&name.as_str()) || *value == Tree::Bool(false));
             fields.retain(|name, _| NEW_FIELDS.iter().all(|(new, first)| new != name || *first <= kubelets.minor));
         }
-        spec.use_earlier_charts();
         spec
     }
 
-    /// Gives each chart the objects that it makes for this specification's version of Kubernetes.
-    fn use_earlier_charts(&mut self) {
-        let (earlier, version) = (self.origins.earlier.clone(), self.kubernetes);
+    /// Gives each chart the objects that it makes for `version` of Kubernetes.
+    pub(crate) fn with_charts_for(mut self, version: KubeVersion) -> Self {
+        let earlier = self.origins.earlier.clone();
         for ((_, name), objects) in earlier.iter().filter(|((own, _), _)| *own == version) {
             let Some(mut folder) = self.components.manifests.remove(name) else { continue };
             let platform = self.platform.as_ref().map(Platform::objects).unwrap_or_default();
@@ -54,6 +53,7 @@ impl Spec {
             }
             self.components.manifests.insert(name.clone(), folder);
         }
+        self
     }
 }
 

@@ -75,7 +75,7 @@ fn delete_last(sides: Sides<'_>, drafts: &mut Drafts) {
     let patient: BTreeSet<usize> = (0..keys.len()).filter(|at| !diff::is_deleted_at_once(sides, &keys[*at])).collect();
     let following = order.iter().filter(|(_, earlier)| patient.contains(earlier)).map(|(later, _)| *later).collect();
     let mut leading = patient.difference(&following).map(|at| slots[*at]);
-    // A chart may drop an object because of the new version of the apiservers.
+    // In an upgrade without hops, a chart may drop an object because of the new version of the apiservers.
     let earlier = slots_where(drafts, |step| {
         matches!(step.action, Action::ApplyObject { .. } | Action::AwaitRollout { .. }) || starts_apiserver(step)
     });

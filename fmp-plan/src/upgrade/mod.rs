@@ -16,6 +16,7 @@ use fmp_core::{
 };
 
 use self::position::Position;
+pub(crate) use self::position::next_hops;
 use crate::{
     Inputs, Plan,
     diff::Release,
@@ -85,9 +86,9 @@ impl<'a> Goal<'a> {
     ) -> Result<HopPlan, LowerError> {
         let hops = self.route.hops();
         let running = position::etcd_releases(self.spec, hops, observed, details);
-        let Position { reached, is_complete } = position::position(self.spec, hops, observed, &running);
+        let at @ Position { reached, is_complete } = position::position(self.spec, hops, observed, &running);
         let plan_for = |hop: usize| -> Result<HopPlan, LowerError> {
-            let spec = hops[hop].spec(self.spec);
+            let spec = hops[hop].spec_with_charts_for(self.spec, at.control_plane(hops));
             let Lowered { desired, waiting } = &*lower(hop, &spec)?;
             let inputs = Inputs { spec: &spec, bundle: self.route.bundle(), desired, silent: waiting, observed };
             let etcd = EtcdReleases { wanted: hops[hop].etcd().to_owned(), running: running.clone() };
@@ -143,10 +144,4 @@ pub fn describe(before: &Hop, hop: &Hop) -> String {
         Part::Etcd => format!("etcd {} to {}", before.etcd(), hop.etcd()),
         _ => format!("nodes {} to {}", before.kubelets, hop.kubelets),
     }
-}
-
-/// The position in [`Route::hops`] of the last hop that the cluster has begun.
-pub(crate) fn reached_hop(spec: &Spec, route: &Route, observed: &fmp_core::observed::Observation) -> usize {
-    let running = position::etcd_releases(spec, route.hops(), observed, &observed.details);
-    position::position(spec, route.hops(), observed, &running).reached
 }

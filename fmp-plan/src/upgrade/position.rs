@@ -2,9 +2,10 @@
 //!
 //! Nothing records this. The paths of the programs that units run, or would start, show it.
 
-use std::collections::BTreeMap;
+use std::{borrow::Cow, collections::BTreeMap};
 
 use fmp_core::{
+    KubeVersion,
     observed::{Details, Fact, Host, Observed},
     paths::{STORE, kubernetes_path, kubernetes_version, store_path, unit_file},
     spec::{Role, Spec},
@@ -23,6 +24,24 @@ pub(super) struct Position {
     pub(super) reached: usize,
     /// Whether no program on a host that answers is older than this hop wants it.
     pub(super) is_complete: bool,
+}
+
+impl Position {
+    /// The version that all apiservers have reached. Charts follow a hop only after it, when the new API can try their objects.
+    pub(super) fn control_plane(self, hops: &[Hop]) -> KubeVersion {
+        hops[self.reached.saturating_sub((!self.is_complete).into())].control_plane
+    }
+}
+
+/// The hops to which the next plan may belong, each with its specification: the hop that the cluster has reached, and the one after.
+pub(crate) fn next_hops<'a>(
+    spec: &'a Spec,
+    hops: &'a [Hop],
+    observed: &Observed,
+    details: &Details,
+) -> Vec<(&'a Hop, Cow<'a, Spec>)> {
+    let at = position(spec, hops, observed, &etcd_releases(spec, hops, observed, details));
+    hops[at.reached..].iter().take(2).map(|hop| (hop, hop.spec_with_charts_for(spec, at.control_plane(hops)))).collect()
 }
 
 /// Returns the position of a cluster on `hops`. A cluster without a control plane is installed in the wanted version at once.

@@ -62,26 +62,20 @@ pub(super) fn unwanted_objects(
     let unwanted: Vec<_> = api.objects.iter().filter(|(object, _)| !is_wanted(object)).collect();
     let mut held = unread.holding(unwanted.iter().map(|(object, _)| object.as_str()));
     if let Some(until) = unread.newer() {
-        let is_agreed = |object: &str| sides.spec.consents.contains(&consent_to_delete(object));
         let kept = unwanted.iter().map(|(object, _)| object.as_str()).filter(|object| !object.starts_with(INVENTORY));
-        held.extend(kept.filter(|object| !is_agreed(object)).map(|object| {
+        held.extend(kept.filter(|object| !has_consent(sides, object)).map(|object| {
             (object, format!("{until}; or cluster.toml agrees with `consent = [\"{}\"]`", consent_to_delete(object)))
         }));
     }
-    let doubts: Vec<_> = sources::of(sides.spec).into_iter().filter_map(|it| Some((it.path, it.doubt?))).collect();
-    notes.extend(
-        doubts
-            .iter()
-            .map(|(path, until)| Note { about: path.clone(), what: format!("its changes wait until {until}") }),
-    );
-    let successor =
-        || Some(format!("{} is applied, which may take its place", waiting_object(sides, deltas, changing)?));
-    if let Some(until) = doubts.into_iter().map(|(_, until)| until).next().or_else(successor) {
-        for (object, _) in
-            unwanted.iter().filter(|(object, _)| !sides.spec.consents.contains(&consent_to_delete(object)))
-        {
-            let until = || format!("{until}; or cluster.toml agrees with `consent = [\"delete {object}\"]`");
-            held.entry(object.as_str()).or_insert_with(until);
+    let unnamed = || unwanted.iter().map(|(object, _)| object.as_str()).filter(|object| !has_consent(sides, object));
+    for (path, until) in sources::of(sides.spec).into_iter().filter_map(|it| Some((it.path, it.doubt?))) {
+        held.extend(unnamed().map(|object| (object, until.clone())));
+        notes.push(Note { about: path, what: format!("its changes wait until {until}") });
+    }
+    if let Some(other) = waiting_object(sides, deltas, changing) {
+        for object in unnamed() {
+            let way = format!("cluster.toml agrees with `consent = [\"delete {object}\"]`");
+            held.entry(object).or_insert(format!("{other} is applied, which may take its place; or {way}"));
         }
     }
     let workloads: Vec<_> = unwanted.iter().filter_map(|(object, seen)| own_workload(object, seen)).collect();
@@ -134,7 +128,7 @@ fn keep_needed_objects(
     notes: &mut Vec<Note>,
 ) {
     let staying = workloads.iter().copied().filter(|workload| !going.contains_key(workload.key));
-    let candidates = going.keys().copied().filter(|object| !sides.spec.consents.contains(&consent_to_delete(object)));
+    let candidates = going.keys().copied().filter(|object| !has_consent(sides, object));
     for (object, workload) in relations::needed_by(staying, candidates.map(|key| live_object(sides, key)).collect()) {
         going.remove(object);
         notes.push(stays_with(object, workload));
@@ -149,7 +143,7 @@ fn stays_with(object: &str, other: &str) -> Note {
 /// Whether a consent names an object that needs none. The object then goes without regard to its successor, which may need its port
 /// or its host name.
 pub(crate) fn is_deleted_at_once(sides: Sides<'_>, object: &str) -> bool {
-    sides.spec.consents.contains(&consent_to_delete(object)) && why_kept(live_object(sides, object)).is_none()
+    has_consent(sides, object) && why_kept(live_object(sides, object)).is_none()
 }
 
 /// Why an object is deleted only with a consent.
@@ -247,6 +241,10 @@ fn has_inside(one: &str, other: &str) -> bool {
 /// the namespace, since the installation's volumes are there.
 fn is_installation_record_in(note: &str, space: &str) -> bool {
     object_kind(note) == "ConfigMap" && object_name(note) == INSTALLATION && has_inside(space, note)
+}
+
+fn has_consent(sides: Sides<'_>, object: &str) -> bool {
+    sides.spec.consents.contains(&consent_to_delete(object))
 }
 
 fn consent_to_delete(object: &str) -> String {
