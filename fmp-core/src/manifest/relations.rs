@@ -86,15 +86,29 @@ impl<'a> ObjectView<'a> {
         self.content.is_none_or(|content| has_text(content, other.name()))
     }
 
+    /// Whether this binding gives rights to `account`, which may be in another namespace.
+    fn binds(self, account: Self) -> bool {
+        let is_account = |subject: &Tree| {
+            let [name, namespace] = ["name", "namespace"].map(|key| subject.get(key)?.text());
+            name == Some(account.name()) && namespace.unwrap_or(self.namespace()) == account.namespace()
+        };
+        self.content.is_none_or(|binding| pods::items(binding, "subjects").iter().any(is_account))
+    }
+
     /// Whether this object needs `other` directly.
     fn needs(self, other: Self) -> bool {
+        if let ("ServiceAccount", "RoleBinding" | "ClusterRoleBinding") = (self.kind(), other.kind()) {
+            return other.binds(self);
+        }
         let namespaces = [self.namespace(), other.namespace()];
         if namespaces[0] != namespaces[1] && !namespaces.contains(&"") {
             return false;
         }
         match (self.kind(), other.kind()) {
-            ("ServiceAccount", "RoleBinding" | "ClusterRoleBinding") => other.names(self),
-            ("RoleBinding" | "ClusterRoleBinding", "Role" | "ClusterRole") => self.names(other),
+            ("RoleBinding" | "ClusterRoleBinding", "Role" | "ClusterRole") => self.content.is_none_or(|binding| {
+                ["kind", "name"].map(|key| binding.at(["roleRef", key])?.text())
+                    == [other.kind(), other.name()].map(Some)
+            }),
             ("Service", ENDPOINTS) => self.name() == other.name(),
             _ if !self.has_pods() => false,
             (_, "Service") => other.selects(self) || self.names(other),
@@ -136,4 +150,25 @@ fn has_text(tree: &Tree, wanted: &str) -> bool {
 
 fn decoded<T: DeserializeOwned>(tree: &Tree) -> Option<T> {
     serde_json::from_str(&tree.line()).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_workload_needs_the_rights_of_its_account_in_all_namespaces() {
+        let objects = [
+            ("StatefulSet/db/db", "spec: {template: {spec: {serviceAccountName: db}}}"),
+            ("ServiceAccount/db/db", "{}"),
+            ("RoleBinding/shop/a", "{subjects: [{name: db, namespace: db}], roleRef: {kind: Role, name: read}}"),
+            ("RoleBinding/db/b", "subjects: [{name: web, namespace: db}]"),
+            ("Role/shop/read", "{}"),
+            ("ClusterRole//read", "{}"),
+        ];
+        let objects = objects.map(|(key, text)| (key, crate::manifest::single_document(text).unwrap()));
+        let [workload, others @ ..] = objects.each_ref().map(|(key, tree)| ObjectView { key, content: Some(tree) });
+        let needed: Vec<_> = needed_by([workload], others.into()).into_keys().collect();
+        assert_eq!(needed, ["Role/shop/read", "RoleBinding/shop/a", "ServiceAccount/db/db"]);
+    }
 }
