@@ -118,25 +118,16 @@ pub fn lookalike(text: &str) -> Option<String> {
     if text.lines().any(|line| line.starts_with("```")) {
         return Some("the line with ``` was copied from a web page: delete it".to_owned());
     }
-    let word = |at: usize| {
-        let is_end = |c: char| !c.is_alphanumeric();
-        let start =
-            text[..at].rfind(is_end).map_or(0, |end| end + text[end..].chars().next().map_or(0, char::len_utf8));
-        let end = text[at..].find(is_end).map_or(text.len(), |length| at + length);
-        &text[start..end]
-    };
-    text.char_indices().filter(|(_, c)| !c.is_ascii()).find_map(|(at, c)| {
+    let has_latin = |word: &str| word.contains(|c: char| c.is_ascii_alphabetic());
+    let words = text.split_inclusive(|c: char| !c.is_alphanumeric());
+    let characters = words.flat_map(|word| word.chars().zip(std::iter::repeat(has_latin(word))));
+    characters.filter(|(c, _)| !c.is_ascii()).find_map(|(c, is_mixed)| {
         let code = format!("the character U+{:04X}", u32::from(c));
         if INVISIBLE.contains(c) {
             return Some(format!("{code}, which is invisible, is here: delete it"));
         }
         let letter = || {
-            let is_mixed = || word(at).contains(|c: char| c.is_ascii_alphabetic());
-            CYRILLIC
-                .chars()
-                .zip(LATIN.chars())
-                .find(|(cyrillic, _)| *cyrillic == c && is_mixed())
-                .map(|(_, latin)| latin)
+            CYRILLIC.chars().zip(LATIN.chars()).find(|(cyrillic, _)| *cyrillic == c && is_mixed).map(|(_, latin)| latin)
         };
         let meant = LOOKALIKES.iter().find(|(_, all)| all.contains(c)).map(|(meant, _)| *meant).or_else(letter)?;
         let meant = if meant == ' ' { "a space".to_owned() } else { format!("`{meant}`") };

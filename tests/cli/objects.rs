@@ -272,6 +272,7 @@ fn yaml_beyond_the_limits_is_refused() {
         (format!("- &a0 x\n{by_aliases}"), "100 levels"),
         (json, "100 levels"),
         (repeated, "64 MiB"),
+        ("_".repeat(2_100_000), "2000000 values"),
     ] {
         site.write("app/a.yaml", &text);
         says(&site.run("plan", 1), &["app/a.yaml", limit], &[]);

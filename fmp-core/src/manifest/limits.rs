@@ -1,6 +1,6 @@
 //! Limits for the depth and the size of YAML. They are checked while a text is parsed, before its values take memory or stack.
 
-use std::collections::BTreeMap;
+use std::{cell::Cell, collections::BTreeMap};
 
 use saphyr_parser::Event;
 
@@ -33,7 +33,7 @@ impl Exceeded {
     }
 }
 
-/// Checks a text before it is parsed. The scanner keeps all tokens of a document in brackets, so their separators count as values.
+/// Checks a text before it is parsed. JSON is parsed without events, so its separators count as values.
 pub(super) fn check_text(text: &str) -> Result<(), Exceeded> {
     let separators = || text.bytes().filter(|byte| b",[{".contains(byte)).count();
     let is_too_large = text.len() > MAX_BYTES || text.len() > MAX_VALUES && separators() > MAX_VALUES;
@@ -47,6 +47,23 @@ pub(super) fn is_too_deep(tree: &Tree) -> bool {
         parts.map(|part| depth(part) + 1).max().unwrap_or(0)
     }
     depth(tree) > MAX_DEPTH
+}
+
+/// Counts the punctuation that the scanner reads between two events. It keeps all tokens of a value in brackets until its end.
+#[derive(Debug, Default)]
+pub(super) struct Lookahead(Cell<usize>);
+
+impl Lookahead {
+    /// Whether the scanner may read one more character.
+    pub(super) fn allows(&self, next: char) -> bool {
+        self.0.set(self.0.get() + usize::from(next.is_ascii_punctuation()));
+        self.0.get() <= MAX_VALUES
+    }
+
+    /// Begins to count for the next event. Fails if a character was refused.
+    pub(super) fn reset(&self) -> Result<(), Exceeded> {
+        if self.0.take() > MAX_VALUES { Err(Exceeded::Size) } else { Ok(()) }
+    }
 }
 
 /// The size of a value whose aliases are expanded.

@@ -15,7 +15,7 @@ use saphyr_parser::{BufferedInput, Parser, SpannedEventReceiver as _};
 use super::{
     Fault,
     layout::{Layout, Lines},
-    limits::{self, Exceeded, Meter},
+    limits::{self, Exceeded, Lookahead, Meter},
     origin::LineNumbers,
 };
 use crate::{
@@ -144,7 +144,9 @@ impl<'a> Reader<'a> {
     /// Parses all documents. The library's own loop is recursive, and has no limit for the depth.
     fn load(&self) -> Result<Vec<MarkedYaml<'a>>, Fault> {
         let (mut loader, mut meter) = (YamlLoader::default(), Meter::default());
-        for event in Parser::new(BufferedInput::new(self.text.chars())) {
+        let lookahead = Lookahead::default();
+        for event in Parser::new(BufferedInput::new(self.text.chars().take_while(|next| lookahead.allows(*next)))) {
+            lookahead.reset().map_err(|limit| limit_fault(limit, 0))?;
             let (event, span) = event.map_err(|error| self.syntax_fault(&error))?;
             meter.count(&event).map_err(|limit| limit_fault(limit, self.position(span.start)))?;
             loader.on_event(event, span);
