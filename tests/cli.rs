@@ -18,7 +18,11 @@ mod picture;
 mod platform;
 #[path = "cli/practice.rs"]
 mod practice;
+#[path = "cli/routes.rs"]
+mod routes;
 mod support;
+#[path = "cli/verdict.rs"]
+mod verdict;
 #[path = "cli/versions.rs"]
 mod versions;
 

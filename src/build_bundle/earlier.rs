@@ -107,5 +107,6 @@ mod tests {
         let on_route = old.clone().with_earlier([(version("1.27.16"), old.clone()), (version("1.28.15"), old)]);
         assert_eq!(start(&on_route, version("1.29.16")), Some(version("1.27.16")));
         assert_eq!(start(&on_route, version("1.28.15")), Some(version("1.27.16")), "the upgrade ends earlier");
+        assert_eq!(start(&on_route, version("1.30.14")), Some(version("1.27.16")), "it goes further");
     }
 }

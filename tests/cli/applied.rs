@@ -4,7 +4,12 @@ use std::{fs, path::Path, process::Command};
 
 use serde_json::{Value, json};
 
-use super::{Folder, all_output, code, fixtures, simulated};
+use super::{
+    Folder, all_output, code, fixtures,
+    practice::run,
+    simulated,
+    verdict::{add, check_says, save},
+};
 
 #[test]
 fn a_plan_names_values_that_an_old_copy_of_the_file_brings_back() {
@@ -100,7 +105,7 @@ fn new_and_old_checkout() -> (Folder, Folder) {
 fn check_deletion_waits(checkout: &Folder) {
     let old = checkout.fmp(&["apply", "--yes"]);
     assert_eq!(code(&old), 3, "{}", all_output(&old));
-    assert!(all_output(&old).contains("waits until this checkout has commit"), "{}", all_output(&old));
+    assert!(all_output(&old).contains("until this checkout has commit"), "{}", all_output(&old));
 }
 
 #[test]
@@ -142,6 +147,66 @@ fn a_checkout_that_is_in_sync_counts_as_new_from_then_on() {
     fs::remove_file(ana.file("shop/two.yaml")).unwrap();
     let later = ana.fmp(&["apply", "--yes"]);
     assert!(code(&later) == 0 && all_output(&later).contains("ConfigMap/default/two"), "{}", all_output(&later));
+}
+
+/// A clone of `origin` with only its last commit, as pipelines make it.
+fn shallow_clone(origin: &Folder) -> Folder {
+    let clone = Folder::new();
+    git(&clone, &["init", "--quiet", "--initial-branch=main"]);
+    git(&clone, &["fetch", "--quiet", "--depth=1", origin.path.path().to_str().unwrap(), "main"]);
+    git(&clone, &["reset", "--quiet", "--hard", "FETCH_HEAD"]);
+    share_cluster(origin, &clone);
+    clone
+}
+
+#[test]
+fn with_an_unknown_history_deletions_wait_and_other_changes_go_on() {
+    let (_ana, ben) = new_and_old_checkout();
+    let clone = shallow_clone(&ben);
+    fs::write(clone.file("shop/three.yaml"), config_map("three")).unwrap();
+    check_says(&clone, "plan", 2, "it is not known whether this checkout has commit");
+    check_says(&clone, "apply --yes", 3, "ConfigMap/default/three done");
+    check_says(&clone, "plan", 3, "git fetch --unshallow");
+    fs::remove_dir_all(clone.file(".git")).unwrap();
+    check_says(&clone, "plan", 3, "ConfigMap/default/two waits");
+}
+
+#[test]
+fn equal_files_confirm_the_same_text_in_a_shallow_and_in_a_full_clone() {
+    let (ana, _ben) = new_and_old_checkout();
+    git(&ana, &["revert", "--no-edit", "HEAD"]);
+    check_says(&shallow_clone(&ana), "apply --yes", 0, "ConfigMap/default/two done");
+    git(&ana, &["commit", "--quiet", "--allow-empty", "--message=later"]);
+    let clone = shallow_clone(&ana);
+    run(&clone, "plan", 3);
+    for (writer, reader) in [(&ana, &clone), (&clone, &ana)] {
+        save(writer, "plan", "plan.txt");
+        fs::copy(writer.file("plan.txt"), reader.file("plan.txt")).unwrap();
+        run(reader, "plan --check plan.txt", 0);
+    }
+}
+
+#[test]
+fn in_an_old_checkout_every_change_waits_for_the_commit_or_a_consent() {
+    let (ana, _ben) = new_and_old_checkout();
+    fs::write(ana.file("shop/one.yaml"), config_map("one") + "data: {release: new}\n").unwrap();
+    git(&ana, &["commit", "--quiet", "--all", "--message=new"]);
+    run(&ana, "apply --yes", 0);
+    git(&ana, &["reset", "--quiet", "--hard", "HEAD~1"]);
+    let said = run(&ana, "apply --yes", 3);
+    assert!(said.contains("git pull") && !said.contains("carrying out"), "{said}");
+    add(&ana, said.split('`').find(|words| words.starts_with("consent = ")).unwrap());
+    check_says(&ana, "apply --yes", 0, "ConfigMap/default/one done");
+}
+
+#[test]
+fn a_checkout_that_has_amended_or_squashed_the_applied_commit_is_not_old() {
+    let (ana, ben) = new_and_old_checkout();
+    git(&ben, &["pull", "--quiet", "--squash", ana.path.path().to_str().unwrap(), "main"]);
+    git(&ben, &["commit", "--quiet", "--message=squashed"]);
+    [&ana, &ben].iter().for_each(|checkout| fs::remove_file(checkout.file("shop/one.yaml")).unwrap());
+    git(&ana, &["commit", "--quiet", "--all", "--amend", "--message=corrected"]);
+    [&ana, &ben].iter().for_each(|checkout| _ = run(checkout, "plan", 2));
 }
 
 /// The manifests that `docs/MONITORING.md` explains.

@@ -17,7 +17,7 @@ fn installed(more: &str) -> Folder {
 }
 
 #[track_caller]
-fn run(folder: &Folder, command: &str, exit: i32) -> String {
+pub(super) fn run(folder: &Folder, command: &str, exit: i32) -> String {
     let output = folder.fmp(&command.split(' ').collect::<Vec<_>>());
     assert_eq!(code(&output), exit, "{command}: {}", all_output(&output));
     all_output(&output)

@@ -80,6 +80,12 @@ const FORMER_UPKEEP_FAILURES: [u64; 8] = [79, 3_400, 4_048, 6_359, 8_420, 10_943
 /// Seeds of the route in which a person stops containerd. The node's drain and containerd's new files waited for each other.
 const FORMER_ROUTE_FAILURES: [u64; 3] = [6548, 13456, 17205];
 
+/// Seeds in which a main leaves:
+///
+/// - 611, 3153: Its machine was off when the plan was made, and came back just before its member was removed.
+/// - The others: A unit of its node was down, so it could not be drained.
+const FORMER_DAY_TWO_FAILURES: [u64; 5] = [611, 1_669, 2_100, 2_237, 3_153];
+
 #[test]
 fn a_seed_always_gives_the_same_run() {
     for seed in 1..20 {
@@ -106,6 +112,7 @@ fn seeds_that_once_failed_succeed() {
     let mut catalog = Catalog::new(LOCK);
     let later = FORMER_UPKEEP_FAILURES.map(|seed| (Deck::Upkeep, seed));
     let later = later.into_iter().chain(FORMER_ROUTE_FAILURES.map(|seed| (Deck::Route, seed)));
+    let later = later.chain(FORMER_DAY_TWO_FAILURES.map(|seed| (Deck::DayTwo, seed)));
     for (deck, seed) in FORMER_FAILURES.map(|seed| (Deck::First, seed)).into_iter().chain(later) {
         let report = scenario::run_of(deck, &mut catalog, seed).unwrap();
         assert_eq!(report.violations, [], "{deck:?} {seed}");

@@ -29,7 +29,7 @@ mod tests {
     use fmp_core::{observed::FileSeen, paths::SHARE_NOTE, profile::Profiles, spec};
 
     use super::*;
-    use crate::testing::{Lab, ids, waits};
+    use crate::testing::{Lab, comes_after, ids, waits};
 
     const CLASS: &str = "StorageClass//shared";
 
@@ -66,5 +66,35 @@ mod tests {
         assert!(ids(&lab.plan()).iter().any(|step| step.contains("object")));
         lab.silence("work-2");
         assert!(waits(&lab.plan(), &id).unwrap().starts_with("work-2 answers"));
+    }
+
+    #[test]
+    fn a_cluster_with_a_share_keeps_its_name() {
+        let mut lab = Lab::settled_as(1, 2, add_share);
+        lab.rewrite(|spec| spec.name = "prod".to_owned());
+        let plan = lab.plan();
+        assert!(plan.steps.is_empty() && waits(&plan, "cluster.name = \"prod\"").is_some(), "{:?}", ids(&plan));
+    }
+
+    #[test]
+    fn a_new_node_learns_the_id_of_the_share_before_it_mounts_it() {
+        let mut lab = Lab::settled_as(1, 2, add_share);
+        note(&mut lab, "work-1", "the id\n");
+        lab.clear("work-2");
+        lab.host("work-2").files.insert(SHARE_NOTE.to_owned(), Fact::Absent);
+        let plan = lab.plan();
+        assert!(comes_after(&plan, "work-2/unit/fmp-share.service", "work-2/share-id"));
+        assert!(plan.texts.values().any(|text| &**text == "the id\n"));
+        assert_eq!(crate::lint::lint(&plan), []);
+        lab.silence("work-1");
+        assert!(waits(&lab.plan(), "work-2/unit/fmp-share.service").is_some_and(|until| until.starts_with("work-1")));
+    }
+
+    #[test]
+    fn a_node_that_has_lost_the_share_keeps_the_others_from_mounting_it_again() {
+        let mut lab = Lab::settled_as(1, 2, add_share);
+        lab.stop("work-1", "fmp-share.service", "activating");
+        lab.outdate("work-2", "fmp-share.service");
+        assert_eq!(ids(&lab.plan()), ["work-1/unit/fmp-share.service"]);
     }
 }

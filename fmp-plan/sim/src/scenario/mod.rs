@@ -31,6 +31,8 @@ mod stories;
 mod survivor;
 mod topology;
 #[cfg(test)]
+mod unknown;
+#[cfg(test)]
 mod upgrades;
 
 use std::{collections::BTreeMap, sync::Arc};

@@ -3,7 +3,7 @@
 use fmp_core::{
     Digest,
     observed::{Fact, FileSeen, PackageSeen},
-    resource::{CORDONED, DRAINED},
+    resource::{CORDONED, Check, DRAINED},
     spec::Window,
 };
 
@@ -141,4 +141,50 @@ fn the_machine_with_the_images_reboots_without_a_drain_and_before_all_drains() {
     assert_eq!(ids(&sound_plan(&lab)), ["images-1/system/reboot"]);
     report(&mut lab, &["work-1"], "reboot marked\n");
     assert!(comes_after(&sound_plan(&lab), "work-1/system/cordon", "images-1/system/reboot"));
+}
+
+#[test]
+fn the_last_node_that_takes_pods_is_drained_only_with_a_consent() {
+    let mut rebooting = lab(&["work-1"], "reboot marked\n");
+    let mut upgrading = Lab::settled_at("1.28.15", 3, 2);
+    upgrading.want("1.29.15");
+    for lab in [&mut rebooting, &mut upgrading] {
+        lab.api().nodes.get_mut("work-2").unwrap().unschedulable = true;
+    }
+    let mut alone = Lab::settled(3, 1);
+    report(&mut alone, &["work-1"], "reboot marked\n");
+    for (mut lab, id) in
+        [(rebooting, "work-1/system"), (alone, "work-1/system"), (upgrading, "work-1/unit/kubelet.service")]
+    {
+        assert!(waits(&lab.plan(), id).is_some_and(|until| until.contains("outage work-1")), "{id}");
+        lab.agree("outage work-1");
+        let plan = sound_plan(&lab);
+        assert!(plan.consents.contains("outage work-1") && ids(&plan).contains(&&*format!("{id}/drain")), "{id}");
+    }
+}
+
+#[test]
+fn every_wanted_unit_is_awaited_after_a_reboot() {
+    let mut lab = Lab::enforcing(3, 2);
+    report(&mut lab, &["work-1"], "reboot marked\n");
+    let plan = sound_plan(&lab);
+    let Some(Check::Booted { node, units }) = &step(&plan, "work-1/system/reboot").watch else { panic!() };
+    let desired = lab.lowered().desired;
+    let wanted = desired.iter().filter(|(_, id, _)| id.scope.node() == Some(node));
+    for unit in wanted.filter_map(|(.., resource)| resource.unit()) {
+        assert!(units.contains(&unit.ready), "{}", unit.name);
+    }
+}
+
+#[test]
+fn a_node_whose_update_has_begun_is_finished_outside_the_window() {
+    let mut lab = lab(&["work-1"], "reboot marked\nupdate libc6 2.36-9+deb12u14\n");
+    lab.spec.maintenance.window = Window::parse("02:00-03:00 UTC");
+    lab.seen.now -= lab.seen.now % 86_400;
+    let seen = lab.api().nodes.get_mut("work-1").unwrap();
+    seen.unschedulable = true;
+    seen.labels.insert(CORDONED.to_owned(), DRAINED.to_owned());
+    assert!(comes_after(&sound_plan(&lab), "work-1/node-object/uncordon", "work-1/system/reboot"));
+    lab.stop("work-1", "kube-proxy.service", "inactive");
+    assert_eq!(ids(&sound_plan(&lab)), ["work-1/unit/kube-proxy.service"], "the node stays cordoned");
 }
