@@ -30,7 +30,8 @@ pub(super) fn plan_to_carry_out(
         }
         let is_blocked = now.standing() == Standing::Blocked;
         if !is_blocked && !deletes_object_to_keep(&saved, &now) && fmp_plan::changed(&saved, observed).is_empty() {
-            return Ok(saved);
+            let missing = missing_drains(&saved, &now);
+            return if missing.is_empty() { Ok(saved) } else { Err(missing) };
         }
         let uncovered = remainder::uncovered(&saved, &now, observed);
         if !is_blocked && uncovered.is_empty() {
@@ -56,4 +57,15 @@ pub(super) fn plan_to_carry_out(
 fn deletes_object_to_keep(saved: &Plan, now: &Plan) -> bool {
     let waits = |step: &Step| now.waiting.iter().any(|item| item.concerns(&step.id));
     saved.steps.iter().any(|step| matches!(step.action, Action::DeleteObject { .. }) && waits(step))
+}
+
+/// Names the nodes that a new plan drains for a step which the saved plan makes without a drain. The basis has only the digests of
+/// files, so it does not show which of their texts the planner knew.
+fn missing_drains(saved: &Plan, now: &Plan) -> Vec<String> {
+    let has = |id: &str| saved.steps.binary_search_by(|step| step.id.as_str().cmp(id)).is_ok();
+    let missing = |step: &Step| {
+        let (node, served) = (step.node()?, step.id.as_str().strip_suffix("/drain")?);
+        (has(served) && !has(step.id.as_str())).then(|| format!("{node} has to be drained for {served}"))
+    };
+    now.steps.iter().filter_map(missing).collect()
 }

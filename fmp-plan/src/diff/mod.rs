@@ -51,11 +51,11 @@ pub(crate) use package::Installing;
 pub(crate) use system::updates_and_reboots;
 use trust::was_read;
 pub(crate) use trust::{Holders, TrustMap};
-pub(crate) use unit::takes_up;
+pub(crate) use unit::{runtime_behind_drain, takes_up};
 pub(crate) use unwanted::{
     DROPPED_KEYS, is_deleted_at_once, notes_about_unnamed, order_of_deletions, unnamed_members, unnamed_nodes,
 };
-pub(crate) use view::{HostView, NOT_ASKED};
+pub(crate) use view::{HostView, NOT_ASKED, wanted_file};
 
 use crate::{
     action::{Action, CertificateIssue, Evict, FileRemoval, FileWrite, TrustItem},

@@ -10,13 +10,13 @@ use fmp_core::{
     resource::{Effect, Input, Resource, ResourceId, Scope, Unit},
     role::paths::{
         key,
-        unit::{CONTAINERD, ENTRANCE, POLICIES, PROXY},
+        unit::{CONTAINERD, ENTRANCE, KUBELET, POLICIES, PROXY},
         unit_file,
     },
 };
 use similar::TextDiff;
 
-use super::{Delta, HostView, Pods, Sides, Task, Work};
+use super::{Delta, HostView, Pods, Sides, Task, Work, wanted_file};
 use crate::{
     action::{Action, FileRemoval, UnitBefore},
     fact::FactKey,
@@ -138,35 +138,55 @@ pub(super) fn evict(sides: Sides<'_>, node: &NodeName, delta: &mut Delta, is_new
     }
 }
 
-/// Returns whether a running containerd is replaced by containerd 2. Hosts don't report its version, so it may be 1.7.
+/// Returns whether the containerd of a node may be replaced by containerd 2. Hosts don't report its version, so it may be 1.7.
 pub(super) fn gets_new_runtime(sides: Sides<'_>, node: &NodeName) -> bool {
     let is_replaced = || {
         let wanted =
             sides.desired.resource(sides.desired.find(&ResourceId::node(node, key::unit(CONTAINERD)))?).unit()?;
         let program = wanted.inputs.iter().find(|input| input.path.ends_with("/containerd"))?;
-        let stamp = sides.observed.host(node)?.units.get(CONTAINERD)?.known()?.stamp.as_ref()?;
-        Some(!stamp.0.contains_key(&*program.path))
+        if let Some(stamp) = stamp_of(sides, node, CONTAINERD) {
+            return Some(!stamp.0.contains_key(&*program.path));
+        }
+        // Containers outlive their containerd. FMP writes its new unit only after the drain.
+        match HostView::new(sides.observed, node).text(wanted_file(sides.desired, node, &unit_file(CONTAINERD))?) {
+            Fact::Known(text) => Some(!text.contains(&*program.path)),
+            Fact::Absent | Fact::Unknown(_) => Some(true),
+        }
     };
     sides.release.has_containerd_2 && is_replaced() == Some(true)
 }
 
-/// Returns whether the running kubelet has another minor version than the wanted one.
-fn is_of_another_minor(sides: Sides<'_>, node: &NodeName) -> bool {
-    let unit = sides.observed.host(node).and_then(|host| host.units.get("kubelet.service")?.known());
-    let runs = unit.and_then(|unit| unit.stamp.as_ref()?.version_of("kubelet"));
-    runs.is_some_and(|runs| runs.minor != sides.spec.kubelet_version().minor)
+/// If `unit` is a kubelet, returns the containerd that may restart only after the drain for this kubelet.
+pub(crate) fn runtime_behind_drain(sides: Sides<'_>, deltas: &[Delta], unit: Handle) -> Option<Handle> {
+    sides.desired.resource(unit).unit().filter(|unit| &*unit.name == KUBELET)?;
+    let node = sides.desired.id(unit).scope.node()?;
+    let runtime = sides.desired.find(&ResourceId::node(node, key::unit(CONTAINERD)))?;
+    (deltas[runtime.index()].work()?.verb == Verb::Restart && gets_new_runtime(sides, node)).then_some(runtime)
 }
 
-/// Returns whether the kubelet's new configuration leaves less room to pods than the present one.
+fn stamp_of<'a>(sides: Sides<'a>, node: &NodeName, unit: &str) -> Option<&'a Stamp> {
+    sides.observed.host(node)?.units.get(unit)?.known()?.stamp.as_ref()
+}
+
+/// Returns whether the running kubelet may have another minor version than the wanted one.
+fn is_of_another_minor(sides: Sides<'_>, node: &NodeName) -> bool {
+    let reported = sides.observed.api.known().and_then(|api| api.nodes.get(node.as_str()));
+    let stamped = stamp_of(sides, node, KUBELET).and_then(|stamp| stamp.version_of("kubelet"));
+    match stamped.or_else(|| safety::kubelet_version(&reported?.kubelet_version)) {
+        Some(runs) => runs.minor != sides.spec.kubelet_version().minor,
+        // No pod runs under a kubelet that has never reported.
+        None => reported.is_none_or(|seen| !seen.kubelet_version.is_empty()),
+    }
+}
+
+/// Returns whether the kubelet's new configuration may leave less room to pods than the present one.
 fn has_less_room(sides: Sides<'_>, node: &NodeName) -> bool {
     let Some(spec) = sides.spec.nodes.get(node) else { return false };
     let path = format!("{}/config.yaml", sides.spec.profile_of(spec).settings.directories.kubelet);
-    let wanted = sides.desired.find(&ResourceId::node(node, key::file(&path)));
-    let seen = sides.observed.host(node).and_then(|host| host.files.get(&path)?.known());
-    // The observation has the text of a file only if the file differs from the wanted one.
-    match (wanted.map(|wanted| sides.desired.resource(wanted)), seen.and_then(|seen| seen.text.as_deref())) {
-        (Some(Resource::File(file)), Some(before)) => pod_room::is_less(before, &file.content.text),
-        _ => false,
+    let Some(wanted) = wanted_file(sides.desired, node, &path) else { return false };
+    match HostView::new(sides.observed, node).text(wanted) {
+        Fact::Known(before) => *before != *wanted.content.text && pod_room::is_less(before, &wanted.content.text),
+        Fact::Absent | Fact::Unknown(_) => !has_read(stamp_of(sides, node, KUBELET), &Resource::File(wanted.clone())),
     }
 }
 

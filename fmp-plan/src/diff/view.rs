@@ -1,14 +1,20 @@
 //! The observed state of one host, in the form that the comparison needs.
 
 use fmp_core::{
-    NodeName,
+    Digest, NodeName,
     observed::{Fact, Host, Observed},
+    paths::key,
+    graph::Desired,
+    resource::{File, Resource, ResourceId},
 };
 
 use crate::fact::FactKey;
 
 /// The reason why a fact is unknown if no provider was asked for it.
 pub(crate) const NOT_ASKED: &str = "it was not asked";
+
+/// The size in bytes of the largest file whose text hosts report.
+const MAX_TEXT_BYTES: u64 = 64 << 10;
 
 /// A host that exists, does not exist yet, or does not answer.
 #[derive(Debug, Clone, Copy)]
@@ -45,6 +51,26 @@ impl<'a> HostView<'a> {
         }
     }
 
+    /// The present text of the file that should have the content of `wanted`.
+    pub(crate) fn text(&self, wanted: &'a File) -> Fact<&'a str> {
+        self.ask(|host| host.files.get(&*wanted.path)).and_then_known(|seen| match (&seen.text, seen.digest) {
+            (Some(text), _) => Fact::Known(&**text),
+            (None, Some(digest)) if digest == wanted.content.digest => Fact::Known(&wanted.content.text),
+            (None, Some(digest)) if digest == Digest::of("") => Fact::Known(""),
+            (None, _) => Fact::Unknown("the observation has only its digest".to_owned()),
+        })
+    }
+
+    /// Whether the observation lacks the text of a file that FMP has written. Hosts report a text only if it differs from the
+    /// wanted one, so an observation from before an edit lacks the texts that the edit changes.
+    pub(crate) fn lacks_text(&self, wanted: &'a File) -> bool {
+        let is_reported = |host: &Host| match host.files.get(&*wanted.path) {
+            Some(Fact::Known(seen)) => seen.bytes <= MAX_TEXT_BYTES,
+            Some(Fact::Absent | Fact::Unknown(_)) | None => host.ledger.contains_key(&key::file(&wanted.path)),
+        };
+        matches!(self.text(wanted), Fact::Unknown(_)) && self.state.known().is_some_and(is_reported)
+    }
+
     /// Returns the fact that a change on this host depends on. The list is empty for a bare host, since the plan's basis
     /// already contains that the host is bare.
     pub(crate) fn premises(&self, fact: impl FnOnce() -> FactKey) -> Vec<FactKey> {
@@ -55,4 +81,10 @@ impl<'a> HostView<'a> {
     pub(crate) fn until_known(&self, what: &str, why: &str) -> String {
         format!("{} says what {what} is: {why}", self.name)
     }
+}
+
+/// The file that `node` should have at `path`.
+pub(crate) fn wanted_file<'a>(desired: &'a Desired, node: &NodeName, path: &str) -> Option<&'a File> {
+    let resource = desired.resource(desired.find(&ResourceId::node(node, key::file(path)))?);
+    if let Resource::File(file) = resource { Some(file) } else { None }
 }

@@ -5,6 +5,8 @@
 //! failure, this would happen on all hosts at once. So the file waits together with its unit, and so does everything else that
 //! reads the file.
 //!
+//! A new container runtime waits with the kubelet in the same way, since the drain belongs to the restart of the kubelet.
+//!
 //! Programs do not wait: each version has its own path, which only the file of a unit names. The files of a unit that
 //! is down do not wait for that unit, since it should start with the wanted files.
 
@@ -41,6 +43,7 @@ pub(crate) fn hold_back(sides: Sides<'_>, deltas: &mut [Delta], held_files: &mut
                 held.extend(
                     sides.desired.dependencies(*unit).iter().copied().filter(taken_up).map(|file| (file, cause)),
                 );
+                held.extend(diff::runtime_behind_drain(sides, deltas, *unit).map(|runtime| (runtime, cause)));
             }
         }
         if held.is_empty() {

@@ -17,7 +17,7 @@ use fmp_core::{
     spec::{Role, Spec},
 };
 
-use super::{authorities, settings};
+use super::{authorities, may_have_unit, settings};
 use crate::plan::Waiting;
 
 /// Returns the consents by which settings change.
@@ -82,10 +82,7 @@ fn refused_role_changes(spec: &Spec, observed: &Observed) -> Vec<Waiting> {
 /// and deletes its Node.
 fn role_in_use(observed: &Observed, name: &NodeName, wanted: Role) -> Option<Role> {
     let host = observed.host(name)?;
-    let starts = |unit: &str| {
-        let mut own = host.own_units().filter(|(own, _)| *own == unit).filter_map(|(_, seen)| seen.known());
-        own.any(|seen| seen.enabled == "enabled")
-    };
+    let starts = |unit: &str| may_have_unit(host, unit, |seen| seen.enabled == "enabled");
     if starts(REGISTRY) {
         return Some(Role::Images);
     }

@@ -27,7 +27,8 @@ use std::collections::BTreeSet;
 
 use fmp_core::{
     NodeName,
-    observed::{Fact, Observed},
+    observed::{Fact, Host, Observed, UnitSeen},
+    paths::key,
     resource::Capability,
     spec::Spec,
 };
@@ -44,7 +45,7 @@ pub(crate) use lasting::judge as judge_settings;
 pub use nodes::evictable;
 pub(crate) use nodes::{Nodes, eviction_agreed, max_unavailable};
 pub(crate) use quorum::owner;
-pub(crate) use skew::{Versions, versions_used};
+pub(crate) use skew::{Versions, kubelet_version, versions_used};
 pub use skew::{begins_minor_upgrade, broken_skew};
 pub use survivor::permit_continuation;
 pub(crate) use survivor::{Outlook, mains_to_bring_back, outlook};
@@ -76,6 +77,16 @@ pub(crate) fn disrupted(node: &NodeName, action: &Action) -> BTreeSet<Capability
 pub(crate) fn is_of_node(unit: &str) -> bool {
     let of_cluster = [ETCD, "kube-apiserver.service", "kube-controller-manager.service", "kube-scheduler.service"];
     !of_cluster.contains(&unit)
+}
+
+/// Whether FMP has set up `unit` on `host`, and the unit is or may be in a state that `is` accepts.
+fn may_have_unit(host: &Host, unit: &str, is: impl Fn(&UnitSeen) -> bool) -> bool {
+    host.ledger.contains_key(&key::unit(unit))
+        && match host.units.get(unit) {
+            Some(Fact::Known(seen)) => is(seen),
+            Some(Fact::Absent) => false,
+            Some(Fact::Unknown(_)) | None => true,
+        }
 }
 
 fn capabilities_of_unit(node: &NodeName, unit: &str) -> BTreeSet<Capability> {

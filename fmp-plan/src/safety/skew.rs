@@ -14,12 +14,11 @@ use fmp_core::{
     KubeVersion, NodeName,
     graph::Desired,
     observed::{Api, EtcdMember, Fact, FileSeen, Host, Observed},
-    resource::{Resource, ResourceId},
-    role::paths::{STORE, key, kubernetes_version, unit_file},
+    role::paths::{STORE, kubernetes_version, unit_file},
     spec::{Role, Spec},
 };
 
-use crate::{diff::NOT_ASKED, fact::FactKey, plan::Waiting, safety};
+use crate::{diff::{NOT_ASKED, wanted_file}, fact::FactKey, plan::Waiting, safety};
 
 /// A program of Kubernetes whose version upstream's policy restricts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -479,8 +478,7 @@ fn name_of_part((part, node): &PartOnNode) -> String {
 /// Whether the unit's file on `host` has the wanted content.
 fn has_wanted_unit_file(desired: &Desired, node: &NodeName, rule: &Rule, host: &Host) -> bool {
     let path = unit_file(&format!("{}.service", rule.program));
-    let wanted = desired.find(&ResourceId::node(node, key::file(&path)));
-    let Some(Resource::File(file)) = wanted.map(|handle| desired.resource(handle)) else { return false };
+    let Some(file) = wanted_file(desired, node, &path) else { return false };
     let seen = host.files.get(&path).and_then(Fact::known);
     seen.is_some_and(|seen| seen.digest == Some(file.content.digest))
 }
@@ -546,7 +544,7 @@ fn add_versions_from_nodes(seen: &mut BTreeMap<PartOnNode, Fact<PartVersion>>, a
 }
 
 /// The version of a kubelet as its Node gives it. Other distributions append their own words, as in `v1.31.0+k3s1`.
-fn kubelet_version(text: &str) -> Option<KubeVersion> {
+pub(crate) fn kubelet_version(text: &str) -> Option<KubeVersion> {
     let plain = text.split_once(['-', '+']).map_or(text, |(plain, _)| plain);
     plain.parse().ok()
 }

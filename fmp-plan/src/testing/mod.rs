@@ -275,10 +275,9 @@ impl Lab {
     pub(crate) fn want(&mut self, kubernetes: &str) {
         let count = |role| u16::try_from(self.spec.nodes.values().filter(|node| node.role == role).count()).unwrap();
         let mains = u8::try_from(count(Role::Main)).unwrap();
-        self.spec = spec_at(kubernetes, mains, count(Role::Work), &[]);
-        self.lock = lock_at(kubernetes);
-        let asked = Self::of(self.spec.clone(), self.lock.clone()).seen;
-        self.add_questions_of(&asked);
+        let (spec, before) = (spec_at(kubernetes, mains, count(Role::Work), &[]), self.lowered().desired);
+        (self.spec, self.lock) = (spec, lock_at(kubernetes));
+        self.observe_again(&before);
     }
 
     /// Edits `cluster.toml` by `change`. The hosts keep the files of the earlier `cluster.toml`, and the observation
@@ -286,6 +285,11 @@ impl Lab {
     pub(crate) fn rewrite(&mut self, change: impl FnOnce(&mut Spec)) {
         let before = self.lowered().desired;
         change(&mut self.spec);
+        self.observe_again(&before);
+    }
+
+    /// Answers the new questions for hosts that have the resources `before`.
+    fn observe_again(&mut self, before: &fmp_core::graph::Desired) {
         let asked = Self::of(self.spec.clone(), self.lock.clone());
         self.add_questions_of(&asked.seen);
         let after = asked.lowered().desired;

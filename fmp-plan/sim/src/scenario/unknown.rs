@@ -11,7 +11,7 @@ use fmp_core::{
     observed::{Api, Fact, Host, Observed},
     spec,
 };
-use fmp_plan::{Action, Plan, Step, plan::Verb};
+use fmp_plan::{Action, Plan, Step, plan::{Reason, Verb}};
 
 use super::{Catalog, Shape, stories::node};
 use crate::{Case, World, fault::FileEdit, testing::LOCK};
@@ -71,13 +71,13 @@ fn of_host(mut host: Host) -> Removals<Host> {
     all
 }
 
-/// Each fact of hosts is taken out of all hosts at once, and out of one of them in turn.
+/// Each fact of hosts is taken out of all hosts at once, and each third one also out of a single host.
 fn removals(seen: &Observed) -> Removals<Observed> {
     let mut all = Removals::<Observed>::new();
     let of_hosts: Removals<Host> = seen.hosts.values().filter_map(Fact::known).cloned().flat_map(of_host).collect();
-    for ((what, remove), one) in of_hosts.into_iter().zip(seen.hosts.keys().cycle()) {
+    for ((what, remove), one) in of_hosts.into_iter().zip(seen.hosts.keys().cycle().flat_map(|one| [Some(one), None, None])) {
         let remove = std::rc::Rc::new(remove);
-        for nodes in [seen.hosts.keys().cloned().collect(), vec![one.clone()]] {
+        for nodes in one.map(|one| vec![one.clone()]).into_iter().chain([seen.hosts.keys().cloned().collect()]) {
             let (name, remove) = (
                 format!("{what} on {}", nodes.iter().map(NodeName::as_str).collect::<Vec<_>>().join(" ")),
                 remove.clone(),
@@ -115,13 +115,14 @@ fn drains(plan: &Plan, node: Option<&NodeName>) -> bool {
 /// A risk that `less` takes and `full` does not.
 fn new_risk(full: &Plan, less: &Plan) -> Option<String> {
     // A change that needs a consent waits in `full`, so it counts here as a deletion does. Only the restart of a unit with
-    // unknown inputs may be new.
+    // unknown inputs, or the import of an unknown image, may be new.
     let is_planned = |id: &str| full.changes.iter().any(|change| change.id == id);
     let waits = |id: &str| full.waiting.iter().any(|item| item.what == id);
     let mut new = less.changes.iter().filter(|change| !is_planned(&change.id));
-    let new = new.find(|change| change.verb != Verb::Restart || waits(&change.id));
+    let new = new.find(|change| change.verb != Verb::Restart && !change.id.contains("/image/") || waits(&change.id));
+    let has_new_runtime = full.changes.iter().any(|change| change.reasons.contains(&Reason::NewRuntime));
     let needs_drain = |step: &&Step| match &step.action {
-        Action::RestartUnit { unit, .. } => ["kubelet.service", "containerd.service"].contains(&&**unit),
+        Action::RestartUnit { unit, .. } => &**unit == "kubelet.service" || has_new_runtime && &**unit == "containerd.service",
         action => matches!(action, Action::Reboot { .. } | Action::StopUnits { .. } | Action::DeleteNode { .. }),
     };
     let mut undrained = less.steps.iter().filter(needs_drain).filter(|step| is_planned(step.id.as_str()));

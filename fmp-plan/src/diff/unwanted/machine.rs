@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use fmp_core::{
     observed::{Fact, Host, Pin, UnitSeen},
-    role::paths::unit_file,
+    role::paths::{key, unit::{ETCD, KUBELET}, unit_file},
     spec::Spec,
 };
 
@@ -99,6 +99,10 @@ impl<'a> Departure<'a> {
     fn running_units(self, host: &Host) -> Result<Vec<Arc<str>>, String> {
         let has_file = |unit: &str| !matches!(host.files.get(&unit_file(unit)), Some(Fact::Absent));
         let has_started = |fact: &Fact<UnitSeen>| fact.known().is_some_and(|unit| unit.stamp.is_some());
+        let is_unasked = |unit: &&str| host.ledger.contains_key(&key::unit(unit)) && !host.units.contains_key(*unit);
+        if let Some(unit) = [KUBELET, ETCD].into_iter().find(is_unasked) {
+            return Err(format!("{} says whether {unit} runs: {NOT_ASKED}", self.name));
+        }
         let mut found = Vec::new();
         for (unit, fact) in host.own_units().filter(|(unit, fact)| has_file(unit) || has_started(fact)) {
             if is_running_or_enabled(self.name, unit, fact.as_ref())? {

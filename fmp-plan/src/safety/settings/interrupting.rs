@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 use fmp_core::{
     NodeName,
     graph::Desired,
-    observed::{Fact, Host, Observed, UnitSeen},
+    observed::{Fact, Host, Observed},
     profile::CgroupDriver,
     resource::{Resource, ResourceId},
     role::paths::{
@@ -17,6 +17,7 @@ use fmp_core::{
 };
 
 use super::{Changed, written::ValueInFile};
+use crate::safety::may_have_unit;
 
 /// The certificate that the apiserver of each main shows to its clients.
 const APISERVER_CERTIFICATE: &str = "/etc/kubernetes/pki/apiserver.crt";
@@ -71,9 +72,12 @@ fn removed_components(spec: &Spec, desired: &Desired, observed: &Observed) -> Ve
         ("components.ingress.kind", components.ingress == Ingress::None, "traefik", "DaemonSet/kube-system/traefik"),
     ];
     let is_removed = |object: &str| {
-        let seen = observed.api.known().and_then(|api| api.objects.get(object)?.known());
-        // FMP does not delete an object of which another program wrote a part.
-        let is_ours = seen.is_some_and(|seen| seen.fields.as_ref().is_none_or(|fields| fields.others.is_empty()));
+        let is_ours = match observed.api.known().and_then(|api| api.objects.get(object)) {
+            // FMP does not delete an object of which another program wrote a part.
+            Some(Fact::Known(seen)) => seen.fields.as_ref().is_none_or(|fields| fields.others.is_empty()),
+            Some(Fact::Unknown(_)) => true,
+            Some(Fact::Absent) | None => false,
+        };
         is_ours && desired.find(&ResourceId::cluster(key::object(object))).is_none()
     };
     let gone = all.into_iter().filter(|(_, is_none, _, object)| *is_none && is_removed(object));
@@ -144,11 +148,9 @@ fn has_entrance(host: &Host) -> bool {
     has_unit(host, ENTRANCE)
 }
 
-/// Whether FMP's unit `name` runs on `host`, now or after its next boot.
+/// Whether FMP's unit `name` may run on `host`, now or after its next boot.
 fn has_unit(host: &Host, name: &str) -> bool {
-    let runs =
-        |seen: &Fact<_>| seen.known().is_some_and(|seen: &UnitSeen| seen.enabled == "enabled" || !seen.is_down());
-    host.own_units().any(|(unit, seen)| unit == name && runs(seen))
+    may_have_unit(host, name, |seen| seen.enabled == "enabled" || !seen.is_down())
 }
 
 /// Finds an address of a Service that work nodes hold now and will no longer hold.

@@ -1,7 +1,8 @@
 //! Finds changes to settings that are fixed for the life of a cluster.
 
 use fmp_core::{
-    observed::Observed,
+    NodeName,
+    observed::{Fact, Observed},
     role::paths::{CONTAINERD_CONFIG, unit, unit_file},
     spec::{NetworkMode, Spec},
 };
@@ -31,8 +32,12 @@ fn changed_pod_range(spec: &Spec, observed: &Observed) -> Option<Changed> {
     if spec.network.mode == NetworkMode::External {
         return None;
     }
-    let nodes = observed.api.known()?.nodes.iter().filter(|(name, _)| spec.nodes.contains_key(name.as_str()));
-    let mut parts = nodes.filter_map(|(name, node)| Some((name, node.pod_cidr?)));
+    let part_of = |name: &NodeName| match &observed.api {
+        Fact::Known(api) => api.nodes.get(name.as_str())?.pod_cidr,
+        Fact::Unknown(_) => observed.host(name)?.pod_cidr,
+        Fact::Absent => None,
+    };
+    let mut parts = spec.nodes.keys().filter_map(|name| Some((name, part_of(name)?)));
     let (name, part) = parts.find(|(_, part)| !spec.network.pods.contains(part.nth(0)))?;
     let found = format!("the range in which {name} has {part}");
     Some(Changed::new("network.pods", spec.network.pods.to_string(), found))

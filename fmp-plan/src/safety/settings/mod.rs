@@ -58,7 +58,7 @@ pub(super) fn judge(spec: &Spec, desired: &Desired, observed: &Observed) -> Resu
     if !kept.is_empty() {
         return Err(kept.iter().map(refusal_of_fixed_setting).collect());
     }
-    let (mut refused, mut consents) = (Vec::new(), BTreeSet::new());
+    let (mut refused, mut consents) = (written::unread_files(spec, desired, observed), BTreeSet::new());
     for changed in interrupting::changed(spec, desired, observed) {
         match consent_to_change(spec, &changed) {
             Ok(consent) => _ = consents.insert(consent),
