@@ -26,6 +26,8 @@ mod testing;
 pub mod updates;
 pub mod upgrade;
 
+use std::collections::BTreeMap;
+
 pub use action::{Action, ActionKind};
 pub use basis::{Changed, changed};
 use fmp_core::{
@@ -47,7 +49,7 @@ pub use step::{Step, StepId};
 
 use crate::{
     diff::{Delta, Extra, Release, Sides, TrustMap, Work},
-    plan::{Basis, Waiting},
+    plan::{Basis, Verb, Waiting},
     safety::EtcdObstacle,
     step::Budget,
 };
@@ -96,7 +98,7 @@ fn plan_with_release(inputs: Inputs<'_>, unread: &Unread, release: &Release) -> 
             .collect(),
         consents: foreign.adopted.into_iter().collect(),
         budgets: budgets(spec),
-        texts: std::collections::BTreeMap::new(),
+        texts: BTreeMap::new(),
     };
     if plan.waiting.is_empty() {
         fill_plan(&mut plan, inputs, unread, release);
@@ -129,6 +131,7 @@ fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread, release: &Rel
     plan.consents.extend(consents);
     block_too_early_keys(sides, obstacles, &mut deltas);
     deltas.iter_mut().for_each(|delta| delta.block_if_unsafe(sides, &nodes));
+    block_restarts_that_have_failed(sides, &mut deltas);
     // Blocking one unit may block an apiserver. Other units must then not become newer than this apiserver, so the check repeats.
     let mut held_files = expand::HeldFiles::new();
     while versions.changes() && block_too_new_units(sides, &versions, &mut deltas) {
@@ -234,6 +237,24 @@ fn block_too_early_keys(sides: Sides<'_>, obstacles: Vec<safety::KeyObstacle>, d
     }
 }
 
+/// Blocks the restarts of a unit while it does not start on a node that has its wanted files.
+fn block_restarts_that_have_failed(sides: Sides<'_>, deltas: &mut [Delta]) {
+    let desired = sides.desired;
+    let units = || desired.iter().filter_map(|(handle, id, resource)| Some((handle, id.scope.node()?, &*resource.unit()?.name)));
+    let is_written = |input: &Handle| !matches!(desired.resource(*input), Resource::File(_)) || deltas[input.index()] == Delta::InSync;
+    let failing: BTreeMap<&str, &NodeName> = units()
+        .filter(|(handle, node, unit)| deltas[handle.index()] != Delta::InSync && safety::fails_unnoticed(sides.observed, node, unit))
+        .filter(|(handle, ..)| desired.dependencies(*handle).iter().all(is_written))
+        .map(|(_, node, unit)| (unit, node))
+        .collect();
+    for (handle, node, unit) in units() {
+        let delta = &mut deltas[handle.index()];
+        if let Some(hurt) = failing.get(unit).filter(|_| delta.work().is_some_and(|work| work.verb == Verb::Restart)) {
+            delta.require(safety::outage(sides.spec, node, &format!("{unit} runs on {hurt}")).map(Some));
+        }
+    }
+}
+
 /// Blocks changes of units whose new version would be too new for the other components. Returns whether there was such a
 /// change. The unit file is blocked together with its unit: after a power cut, systemd would start the version that the file
 /// names.
@@ -265,7 +286,7 @@ fn changes_apiserver(sides: Sides<'_>, changing: &[Handle]) -> bool {
 }
 
 /// The budgets of a plan: one main at a time, and as many nodes as may be away.
-fn budgets(spec: &Spec) -> std::collections::BTreeMap<Budget, u32> {
+fn budgets(spec: &Spec) -> BTreeMap<Budget, u32> {
     let nodes = u32::try_from(safety::max_unavailable(spec)).unwrap_or(u32::MAX);
     [(Budget::Mains, 1), (Budget::Works, nodes)].into_iter().collect()
 }

@@ -7,12 +7,12 @@ use fmp_core::{
     graph::Desired,
     observed::{Host, Observed, PackageSeen},
     os::{self, Fit, Manager},
-    resource::{Package, PackageFile, PackageSource, Resource},
+    resource::{CORDONED, DRAINED, Package, PackageFile, PackageSource, Resource},
     spec::{Packages, Role, Spec},
     updates::{Pending, compare_debian_versions, compare_rpm_versions},
 };
 
-use crate::{Action, Step, action::PackagesFrom};
+use crate::{Action, Step, StepId, action::PackagesFrom};
 
 /// The name of a host's operating system in plans: `work-1/system`.
 pub(crate) const SYSTEM: &str = "system";
@@ -71,9 +71,17 @@ fn installed<'a>(host: &'a Host, file: &PackageFile) -> Option<&'a PackageSeen> 
 }
 
 /// Whether a step may begin only while the maintenance window is open. That is the cordon of a node that reboots, so that a node
-/// which has begun is finished. A host without a Node has no cordon, so all its steps count.
+/// which has begun is finished. A host without a Node has no cordon, so its first step counts.
 pub fn needs_window(spec: &Spec, step: &Step) -> bool {
+    let is_of_system = |id: &StepId| id.as_str().split('/').nth(1) == Some(SYSTEM);
     let has_no_node = step.node().is_some_and(|node| spec.has_role(node.as_str(), Role::Images));
-    step.id.as_str().split('/').nth(1) == Some(SYSTEM)
-        && (has_no_node || matches!(step.action, Action::CordonNode { .. }))
+    is_of_system(&step.id)
+        && (has_no_node && !step.after.iter().any(is_of_system) || matches!(step.action, Action::CordonNode { .. }))
+}
+
+/// Whether FMP has drained `node` and not uncordoned it yet.
+#[doc(hidden)]
+pub fn is_drained(observed: &Observed, node: &NodeName) -> bool {
+    let seen = observed.api.known().and_then(|api| api.nodes.get(node.as_str()));
+    seen.is_some_and(|seen| seen.unschedulable && seen.labels.get(CORDONED).is_some_and(|value| value == DRAINED))
 }

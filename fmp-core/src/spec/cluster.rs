@@ -105,7 +105,16 @@ const CLUSTER: Table = Table {
             presence: Presence::Required,
             only_for: &[],
             example: "\"fmp\"",
-            change: Change::Free("programs on the nodes do not use it"),
+            change: Change::Depends(&[
+                (
+                    "with shared volumes",
+                    Change::Fixed {
+                        why: "its folder on the share has this name",
+                        way: "rename only the context in your kubeconfig",
+                    },
+                ),
+                ("otherwise", Change::Free("programs on the nodes do not use it")),
+            ]),
             about: "The cluster's name. Contexts in kubeconfigs contain it, and `fmp destroy --name` asks for it. A \
                     cluster whose nodes have volumes has to keep it.",
         },

@@ -329,6 +329,12 @@ impl Spec {
         if self.workers().next().is_some() { Role::Work } else { Role::Main }
     }
 
+    /// Whether pods of applications run on `node`.
+    #[doc(hidden)]
+    pub fn runs_applications(&self, node: &Node) -> bool {
+        node.role == Role::Work || node.takes_workloads || node.role == self.component_role()
+    }
+
     /// The profile that applies to `node`. If FMP creates the machines, virtual machines can have another profile than
     /// containers.
     pub fn profile_of(&self, node: &Node) -> &Profile {

@@ -89,16 +89,25 @@ pub fn judge(spec: &Spec, observed: &Observed, step: &Step, in_flight: &[&Step])
     let steps = in_flight.iter().copied().chain([step]);
     let disrupts: BTreeSet<Capability> = steps.flat_map(|step| step.disrupts.iter().cloned()).collect();
     match safety::permit(spec, observed, &disrupts) {
-        Verdict::Safe(_) | Verdict::Consented { .. } => Judgement::Ready,
+        Verdict::Safe(_) | Verdict::Consented { .. } => judge_cordon(spec, observed, step, in_flight),
         Verdict::Unsafe(refusal) => Judgement::Unsafe(refusal.to_string()),
     }
+}
+
+/// Lets a cordon wait while no other node would take the pods.
+fn judge_cordon(spec: &Spec, observed: &Observed, step: &Step, in_flight: &[&Step]) -> Judgement {
+    let Action::CordonNode { node } = &step.action else { return Judgement::Ready };
+    let empties = |step: &&&Step| matches!(step.action, Action::CordonNode { .. } | Action::DrainNode { .. });
+    let leaving: Vec<_> = in_flight.iter().filter(empties).filter_map(|step| step.node()).collect();
+    safety::permit_drain(spec, observed, node, &leaving).map_or_else(Judgement::Unsafe, |_| Judgement::Ready)
 }
 
 /// Refuses a step that needs the maintenance window after this has closed. A stale step ends the plan, so the step first waits for
 /// the nodes that have begun.
 fn closed_window(spec: &Spec, observed: &Observed, step: &Step, in_flight: &[&Step]) -> Option<Judgement> {
     let window = spec.maintenance.window.as_ref()?;
-    if window.is_open(observed.now) || !updates::needs_window(spec, step) {
+    let has_begun = step.node().is_some_and(|node| updates::is_drained(observed, node));
+    if window.is_open(observed.now) || has_begun || !updates::needs_window(spec, step) {
         return None;
     }
     let mut nodes = observed.api.known().into_iter().flat_map(|api| &api.nodes);

@@ -31,13 +31,13 @@ use fmp_core::{
     NodeName,
     graph::{Desired, Handle},
     manifest::Unread,
-    observed::{DryRun, Observed},
+    observed::{DryRun, Fact, Observed},
     resource::{Capability, Resource, Scope, Text},
     role::paths::{
         key,
         unit::{FLANNELD, KUBELET},
     },
-    spec::Spec,
+    spec::{Node, Spec},
 };
 
 pub(crate) use certificate::{DAY_S, authority_expiry_notes, binding_before};
@@ -48,6 +48,7 @@ pub(crate) use node_object::release_waiting_nodes;
 use objects::known_api;
 pub(crate) use objects::{Records, pending_manifest};
 pub(crate) use package::Installing;
+pub(crate) use share::SHARE_ID;
 pub(crate) use system::updates_and_reboots;
 use trust::was_read;
 pub(crate) use trust::{Holders, TrustMap};
@@ -143,6 +144,13 @@ pub(crate) struct Sides<'a> {
     pub(crate) release: &'a Release,
 }
 
+impl<'a> Sides<'a> {
+    /// The nodes whose hosts may exist and did not answer.
+    fn silent_nodes(self) -> impl Iterator<Item = (&'a NodeName, &'a Node)> {
+        self.spec.nodes.iter().filter(move |(name, _)| matches!(self.observed.hosts.get(*name), Some(Fact::Unknown(_)) | None))
+    }
+}
+
 /// What the planner knows about the bundle, the route and the API, besides the wanted resources.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Release {
@@ -197,6 +205,18 @@ impl Delta {
             safety::Verdict::Consented { consents, .. } => work.consents.extend(consents),
             safety::Verdict::Unsafe(refusal) => *self = Self::blocked(refusal.to_string()),
         }
+        if let Some(node) = self.work().and_then(Work::drained_node) {
+            self.require(safety::permit_drain(sides.spec, sides.observed, node, &[]));
+        }
+    }
+
+    /// Adds the consent that a safety rule has used, or blocks the change with the rule's condition.
+    pub(crate) fn require(&mut self, permit: Result<Option<String>, String>) {
+        match (&mut *self, permit) {
+            (Self::Work(work), Ok(consent)) => work.consents.extend(consent),
+            (Self::Work(_), Err(until)) => *self = Self::Blocked { until },
+            (Self::InSync | Self::Blocked { .. }, _) => {}
+        }
     }
 
     fn blocked(until: impl Into<String>) -> Self {
@@ -208,6 +228,16 @@ impl Work {
     fn new(verb: Verb, task: Task, facts: Vec<FactKey>) -> Self {
         let (disrupts, consents) = (BTreeSet::new(), BTreeSet::new());
         Self { verb, why: Vec::new(), diff: None, task, facts, disrupts, consents, texts: Vec::new() }
+    }
+
+    /// The node whose pods this work evicts.
+    fn drained_node(&self) -> Option<&NodeName> {
+        let drains = match &self.task {
+            Task::Unit { pods, .. } => *pods != Pods::Stay,
+            Task::Chain(links) => links.iter().any(|(_, action)| matches!(action, Action::DrainNode { .. })),
+            Task::One(_) | Task::Write(_) | Task::Trust(_) | Task::Issue(_) | Task::Install(_) => false,
+        };
+        self.disrupts.iter().find_map(|what| if let Capability::Pods(node) = what { drains.then_some(node) } else { None })
     }
 
     fn with_reasons(mut self, why: impl IntoIterator<Item = Reason>) -> Self {
@@ -268,6 +298,7 @@ pub(crate) fn differences(sides: Sides<'_>) -> Vec<Delta> {
         });
     }
     compare_units(sides, &mut deltas);
+    share::hold_back_first_mounts(sides, &mut deltas);
     node_object::uncordon_forgotten_nodes(sides, &mut deltas);
     deltas
 }
@@ -286,6 +317,7 @@ pub(crate) fn extras(
     extras.extend(unwanted::dropped_keys(sides, changing));
     extras.extend(encryption::secrets_of_other_keys(sides, deltas, changing));
     extras.extend(extensions::replaced_authorities(sides, deltas, changing));
+    extras.extend(share::ids_for_new_nodes(sides, changing));
     extras.extend(share::different_shares(sides));
     let until = safety::mains_to_bring_back(sides.spec, sides.observed);
     extras.extend(until.map(|until| Extra::new(None, "etcd", Delta::Blocked { until })));

@@ -11,7 +11,7 @@ use fmp_core::{
     role::paths::key,
 };
 
-use super::{Delta, Pods, Sides, Task, Work, known_api};
+use super::{Delta, Pods, Sides, Task, Work, known_api, system};
 use crate::{
     action::Action,
     fact::FactKey,
@@ -58,6 +58,11 @@ pub(super) fn uncordon_forgotten_nodes(sides: Sides<'_>, deltas: &mut [Delta]) {
         let find = |key: &str| sides.desired.find(&ResourceId::node(&node, key));
         let Some(object) = find(key::NODE_OBJECT) else { continue };
         let kubelet = find(&key::unit("kubelet.service")).and_then(|kubelet| deltas[kubelet.index()].work());
+        // The reboot comes with a later plan if something else changes on the node.
+        let changes = || sides.desired.iter().any(|(handle, id, _)| id.scope.node() == Some(&node) && deltas[handle.index()].work().is_some());
+        if system::is_unfinished(sides, &node) && changes() {
+            continue;
+        }
         if !matches!(kubelet.map(|work| &work.task), Some(Task::Unit { pods: Pods::Leave(_), .. })) {
             add_uncordon_step(&node, &mut deltas[object.index()]);
         }

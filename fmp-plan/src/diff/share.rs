@@ -1,8 +1,24 @@
 //! What shared volumes wait for: a mount on every node, and the same file system on all of them.
 
-use fmp_core::{check, observed::Fact, resource::Object};
+use std::collections::BTreeSet;
 
-use super::{Delta, Extra, Sides};
+use fmp_core::{
+    NodeName, check,
+    graph::Handle,
+    observed::Fact,
+    paths::{SHARE_NOTE, key, unit::SHARE},
+    resource::{Object, ResourceId, Text},
+};
+
+use super::{Delta, Extra, HostView, Sides, Task, Work};
+use crate::{
+    action::{Action, Before, FileWrite},
+    fact::FactKey,
+    plan::{Reason, Verb},
+};
+
+/// The last part of the name of the step that gives a new node the id of the share.
+pub(crate) const SHARE_ID: &str = "share-id";
 
 /// Holds back the creation of the `StorageClass` of shared volumes while a node does not answer. That node may not have closed
 /// its mount point yet, so pods could write to its disk when it is back.
@@ -12,9 +28,62 @@ pub(super) fn held_back_class(sides: Sides<'_>, object: &Object) -> Option<Delta
     if observed.api.known()?.objects.get(&object.key).is_some_and(|seen| seen.known().is_some()) {
         return None;
     }
-    let mut nodes = spec.nodes.iter().filter(|(_, node)| node.role.is_of_kubernetes());
-    let (silent, _) = nodes.find(|(name, _)| matches!(observed.hosts.get(*name), Some(Fact::Unknown(_))))?;
+    let (silent, _) = sides.silent_nodes().find(|(_, node)| node.role.is_of_kubernetes())?;
     Some(Delta::blocked(format!("{silent} answers, because every node has to know the share before its first volume")))
+}
+
+/// Holds back the first mount of a node while the id of the share is not known.
+pub(super) fn hold_back_first_mounts(sides: Sides<'_>, deltas: &mut [Delta]) {
+    if let Fact::Unknown(until) = id_of_share(sides) {
+        first_mounts(sides).for_each(|(_, unit)| deltas[unit.index()] = Delta::blocked(&until));
+    }
+}
+
+/// Gives new nodes the id that other nodes have found on the share. Without it, a node that finds an empty export would start a
+/// second share there.
+pub(super) fn ids_for_new_nodes(sides: Sides<'_>, changing: &[Handle]) -> Vec<Extra> {
+    let Fact::Known(text) = id_of_share(sides).map_known(Text::new) else { return Vec::new() };
+    let write = |(node, _): (&NodeName, Handle)| {
+        let file = FileWrite { path: SHARE_NOTE.into(), mode: 0o644, content: text.digest, before: Before::Absent };
+        let task = Task::One(Action::WriteFiles { files: vec![file], remove: Vec::new() });
+        let work = Work::new(Verb::Create, task, vec![FactKey::Host { node: node.clone() }]).with_texts([text.clone()]);
+        Extra::new(Some(node), SHARE_ID, work.with_reasons([Reason::words("it mounts only the share that the other nodes use")]))
+    };
+    first_mounts(sides).filter(|(_, unit)| changing.binary_search(unit).is_ok()).map(write).collect()
+}
+
+fn mounting_hosts(sides: Sides<'_>) -> impl Iterator<Item = HostView<'_>> {
+    let nodes = sides.spec.nodes.iter().filter(move |(_, node)| sides.spec.share_of(node.role).is_some());
+    nodes.map(move |(name, _)| HostView::new(sides.observed, name))
+}
+
+/// The nodes that have never tried to mount the share, each with the unit that does it.
+fn first_mounts(sides: Sides<'_>) -> impl Iterator<Item = (&NodeName, Handle)> {
+    let is_new = |host: &HostView<'_>| {
+        matches!(host.ask(|host| host.files.get(SHARE_NOTE)), Fact::Absent)
+            && host.state.known().is_none_or(|host| !host.ledger.contains_key(&key::unit(SHARE)))
+    };
+    let new = mounting_hosts(sides).filter(is_new);
+    new.filter_map(move |host| Some((host.name, sides.desired.find(&ResourceId::node(host.name, key::unit(SHARE)))?)))
+}
+
+/// The id that the nodes have noted. An unknown id has the condition to wait for.
+fn id_of_share(sides: Sides<'_>) -> Fact<&str> {
+    let (mut ids, mut silent) = (BTreeSet::new(), None);
+    for host in mounting_hosts(sides) {
+        match host.ask(|host| host.files.get(SHARE_NOTE)) {
+            Fact::Known(note) => ids.extend(note.text.as_deref()),
+            Fact::Absent => {}
+            Fact::Unknown(_) => silent = silent.or(Some(host.name)),
+        }
+    }
+    match (ids.pop_first(), silent) {
+        (Some(_), _) if !ids.is_empty() => Fact::Unknown("all nodes see the same share".to_owned()),
+        (Some(id), _) => Fact::Known(id),
+        // A cluster without an API has no volumes yet.
+        (None, Some(node)) if sides.observed.api != Fact::Absent => Fact::Unknown(format!("{node} says which share it uses")),
+        (None, _) => Fact::Absent,
+    }
 }
 
 /// Keeps the cluster from counting as in sync while its nodes see different file systems.
@@ -26,7 +95,7 @@ pub(super) fn different_shares(sides: Sides<'_>) -> Option<Extra> {
 
 #[cfg(test)]
 mod tests {
-    use fmp_core::{observed::FileSeen, paths::SHARE_NOTE, profile::Profiles, spec};
+    use fmp_core::{observed::FileSeen, profile::Profiles, spec};
 
     use super::*;
     use crate::testing::{Lab, comes_after, ids, waits};

@@ -30,8 +30,8 @@ use crate::{
     updates::{self, SYSTEM},
 };
 
-/// The units that have to be ready after a reboot, in the order in which they become ready. The kubelet stands for all that it needs.
-const AWAITED_UNITS: [&str; 4] = [ETCD, APISERVER, KUBELET, REGISTRY];
+/// The units by which a reboot names what it interrupts. The kubelet stands for all units of its node.
+const INTERRUPTED_UNITS: [&str; 4] = [ETCD, APISERVER, KUBELET, REGISTRY];
 
 /// What the other changes of a plan do with a node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -69,12 +69,16 @@ pub(crate) fn updates_and_reboots(
         };
         let mut delta = match (unsettled.get(node), &sides.spec.maintenance.window) {
             (Some(resource), _) => Delta::blocked(format!("{resource} is settled")),
-            (_, Some(window)) if !window.is_open(sides.observed.now) => {
+            (_, Some(window)) if !window.is_open(sides.observed.now) && !is_unfinished(sides, node) => {
                 Delta::blocked(format!("the maintenance window opens: {window}"))
             }
             _ => Delta::from(work.map(Some)),
         };
         delta.block_if_unsafe(sides, nodes);
+        // A host decides by itself when it needs a reboot, so even the only node for pods needs the consent.
+        if others != Others::Drain && safety::destinations(sides.spec, sides.observed, node).next().is_none() {
+            delta.require(safety::permit_last_drain(sides.spec, sides.observed, node));
+        }
         let shares_drain = delta.work().is_some() && matches!(others, Others::Uncordon | Others::Drain);
         if is_idle || shares_drain {
             planned.push(Extra::new(Some(node), SYSTEM, delta));
@@ -84,6 +88,13 @@ pub(crate) fn updates_and_reboots(
     }
     let what = format!("a later plan updates or reboots {later} of the hosts");
     (planned, (later > 0).then(|| Note { about: SYSTEM.to_owned(), what }))
+}
+
+/// Whether an earlier run has drained a node that still needs its reboot. An update asks for the reboot before it changes a package.
+pub(super) fn is_unfinished(sides: Sides<'_>, node: &NodeName) -> bool {
+    sides.spec.maintenance.reboots
+        && updates::is_drained(sides.observed, node)
+        && sides.observed.host(node).is_some_and(|host| Pending::of(host).reboot)
 }
 
 /// What the resources in `changing` do with each node. Those of the cluster belong to no node.
@@ -148,7 +159,7 @@ fn work(
         return Err(format!("its package manager works there, and `fmp plan --deep` has asked it again: {unknown}"));
     }
     let has = |unit: &&str| sides.desired.find(&ResourceId::node(node, key::unit(unit))).is_some();
-    links.push(("reboot", Action::Reboot { units: AWAITED_UNITS.into_iter().filter(has).map(Into::into).collect() }));
+    links.push(("reboot", Action::Reboot { units: INTERRUPTED_UNITS.into_iter().filter(has).map(Into::into).collect() }));
     if has(&KUBELET) && others != Others::Drain {
         let drain = Action::DrainNode { node: node.clone(), evict: safety::evictable(sides.spec, node) };
         links.splice(0..0, [("cordon", Action::CordonNode { node: node.clone() }), ("drain", drain)]);

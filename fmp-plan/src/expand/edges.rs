@@ -14,7 +14,7 @@ use fmp_core::{
     resource::{Authority, Resource},
     role::paths::{
         FLANNELD_RIGHTS,
-        unit::{APISERVER, CONTROLLER_MANAGER, ENTRANCE, FLANNELD, KUBELET, POLICIES},
+        unit::{APISERVER, CONTROLLER_MANAGER, ENTRANCE, FLANNELD, KUBELET, POLICIES, SHARE},
     },
     spec::Role,
 };
@@ -22,7 +22,7 @@ use fmp_core::{
 use super::draft::{DRAIN, Drafts, FILES, MACHINE, NODE_FILES, STEP_AFTER_DRAIN, Slot, TRUST};
 use crate::{
     action::{Action, TrustSource},
-    diff::{self, DROPPED_KEYS, Delta, ETCD_NOTE, Joining, Pods, Sides, Task},
+    diff::{self, DROPPED_KEYS, Delta, ETCD_NOTE, Joining, Pods, SHARE_ID, Sides, Task},
     plan::Reason,
     safety,
     step::Step,
@@ -59,6 +59,7 @@ pub(super) fn connect(sides: Sides<'_>, deltas: &[Delta], changing: &[Handle], d
     claim_first(drafts);
     lend_after_making(drafts);
     note_etcd_after_birth(sides, drafts);
+    mount_share_after_its_id(drafts);
     delete_unused_rights(drafts);
     delete_policies_last(drafts);
     delete_keys_last(drafts);
@@ -231,6 +232,15 @@ fn lend_after_making(drafts: &mut Drafts) {
         let makes = |node: &&NodeName| drafts.shared_step(node, TRUST).filter(|made| creates_trust(drafts, *made));
         edges.extend(lenders.iter().filter_map(makes).map(|made| (slot, made)));
     }
+    add_edges(drafts, edges);
+}
+
+/// Lets a new node mount the share only after it has the id of the share.
+fn mount_share_after_its_id(drafts: &mut Drafts) {
+    let ids = drafts.slots().filter(|(_, step)| step.id.as_str().split('/').nth(1) == Some(SHARE_ID));
+    let ids: BTreeMap<_, _> = ids.map(|(slot, step)| (step.node(), slot)).collect();
+    let mounts = drafts.slots().filter(|(_, step)| !ids.is_empty() && step.action.starts() == Some(SHARE));
+    let edges: Vec<_> = mounts.filter_map(|(slot, step)| Some((slot, *ids.get(&step.node())?))).collect();
     add_edges(drafts, edges);
 }
 

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use fmp_core::{
     NodeName,
-    paths::key,
-    resource::{CORDONED, Check, ResourceId},
+    resource::{CORDONED, Check},
     spec::Role,
 };
 
@@ -45,12 +44,18 @@ pub(super) fn connect(sides: Sides<'_>, drafts: &mut Drafts) {
     // The name shows that the cordon needs the maintenance window, also if it is that of an upgrade.
     cordons.into_iter().for_each(|(slot, id)| drafts.step_mut(slot).id = id);
     edges.into_iter().for_each(|(later, earlier)| drafts.order(later, earlier));
+    watch_all_units(sides, drafts, reboots);
+}
+
+/// Makes each reboot wait for all units that its host should run.
+fn watch_all_units(sides: Sides<'_>, drafts: &mut Drafts, reboots: BTreeMap<NodeName, Slot>) {
+    let mut checks: BTreeMap<&NodeName, Vec<Check>> = BTreeMap::new();
+    let units = sides.desired.iter().filter_map(|(_, id, resource)| Some((resource.unit()?, id.scope.node()?)));
+    for (unit, node) in units.filter(|(_, node)| reboots.contains_key(*node)) {
+        checks.entry(node).or_default().push(unit.ready.clone());
+    }
     for (node, slot) in reboots {
-        let step = drafts.step_mut(slot);
-        let Action::Reboot { units } = &step.action else { continue };
-        let wanted = units.iter().filter_map(|unit| sides.desired.find(&ResourceId::node(&node, key::unit(unit))));
-        let units = wanted.filter_map(|unit| Some(sides.desired.resource(unit).unit()?.ready.clone())).collect();
-        step.watch = Some(Check::Booted { node, units });
+        drafts.step_mut(slot).watch = Some(Check::Booted { units: checks.remove(&node).unwrap_or_default(), node });
     }
 }
 

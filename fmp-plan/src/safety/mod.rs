@@ -11,6 +11,7 @@
 mod authorities;
 mod birth;
 mod disk;
+mod drains;
 mod etcd_release;
 mod foreign;
 mod keys;
@@ -38,12 +39,14 @@ pub(crate) use birth::{Birth, birth, is_end_agreed, number_of_etcd, signs as sig
 pub use birth::{Sign, permit_birth};
 pub use disk::Refused as DiskRefused;
 pub(crate) use disk::disk_refused;
+pub use drains::permit_drain;
+pub(crate) use drains::{destinations, permit_last_drain};
 pub(crate) use etcd_release::{EtcdObstacle, EtcdReleases, release_numbers};
 pub(crate) use foreign::foreign;
 pub(crate) use keys::{KeyObstacle, KeyVerdict, facts_about_keys, judge_keys, needed_by_secrets, running_keys};
 pub(crate) use lasting::judge as judge_settings;
 pub use nodes::evictable;
-pub(crate) use nodes::{Nodes, eviction_agreed, max_unavailable};
+pub(crate) use nodes::{Nodes, eviction_agreed, fails_unnoticed, max_unavailable};
 pub(crate) use quorum::owner;
 pub(crate) use skew::{Versions, kubelet_version, versions_used};
 pub use skew::{begins_minor_upgrade, broken_skew};
@@ -155,6 +158,12 @@ fn consent(capability: &Capability, node: &NodeName) -> Option<String> {
         | Capability::Scheduler(_)
         | Capability::Pods(_) => Some(format!("outage {node}")),
     }
+}
+
+/// Returns the consent to an outage of `node`, or what to wait for without it.
+pub(crate) fn outage(spec: &Spec, node: &NodeName, until: &str) -> Result<String, String> {
+    let consent = format!("outage {node}");
+    if spec.consents.contains(&consent) { Ok(consent) } else { Err(format!("{until}, or cluster.toml says `consent = [\"{consent}\"]`")) }
 }
 
 /// Counts the apiservers for a step that takes some of them away. Another apiserver must answer meanwhile, but an

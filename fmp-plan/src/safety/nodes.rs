@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use fmp_core::{
     NodeName,
     observed::{Api, Fact, NodeSeen, Observed},
+    paths::unit::{APISERVER, ETCD},
     resource::{CORDONED, Capability, DRAINED},
     spec::Spec,
 };
@@ -35,6 +36,15 @@ fn eviction_consent<'a>(spec: &'a Spec, node: &NodeName) -> Option<&'a String> {
 pub(crate) fn eviction_agreed(spec: &Spec, action: &Action) -> Option<String> {
     let Action::DrainNode { node, evict: Evict::All } = action else { return None };
     eviction_consent(spec, node).cloned()
+}
+
+/// Whether `unit` can't start on `node` and no other rule counts that: the Node stays Ready without it. The same restart would
+/// then hurt one more node with each run.
+pub(crate) fn fails_unnoticed(observed: &Observed, node: &NodeName, unit: &str) -> bool {
+    let seen = observed.host(node).and_then(|host| host.units.get(unit)?.known());
+    seen.is_some_and(|seen| matches!(seen.active.as_str(), "activating" | "failed"))
+        && ![APISERVER, ETCD].contains(&unit)
+        && observed.api.known().and_then(|api| api.nodes.get(node.as_str())).is_some_and(|seen| seen.ready)
 }
 
 /// The nodes that are away now.

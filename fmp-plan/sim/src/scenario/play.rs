@@ -253,6 +253,9 @@ fn add_updates(world: &mut World, case: &Case, seed: u64) -> Result<Arc<Case>, S
     let mut spec = case.spec.clone();
     (spec.maintenance.reboots, spec.maintenance.security_updates) = (true, true);
     spec.maintenance.max_unavailable = u16::try_from(spec.workers().count().div_ceil(2)).ok();
+    if spec.workers().count() == 1 {
+        spec.consents.insert("outage work-01".to_owned());
+    }
     Ok(Arc::new(Case::new(spec, case.lock.clone())?))
 }
 

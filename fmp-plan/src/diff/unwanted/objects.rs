@@ -179,7 +179,7 @@ fn policies_in_use<'a>(sides: Sides<'_>, going: &mut Deletions<'a>) -> Vec<(&'a 
 }
 
 fn silent_node(sides: Sides<'_>) -> Option<&NodeName> {
-    sides.spec.nodes.keys().find(|name| !matches!(sides.observed.hosts.get(*name), Some(Fact::Known(_) | Fact::Absent)))
+    sides.silent_nodes().map(|(name, _)| name).next()
 }
 
 /// Keeps an object if it contains an object that stays, and adds a note about it. FMP's record of a kind is kept without a note.

@@ -12,7 +12,14 @@ use super::{Changed, written::ValueInFile};
 /// All such settings to which `cluster.toml` or its profile gives another value.
 pub(super) fn changed(spec: &Spec, observed: &Observed) -> Vec<Changed> {
     let of_network = [changed_network_plugin(spec, observed), changed_pod_range(spec, observed)].into_iter().flatten();
-    of_network.chain(changed_settings_in_files(spec, observed)).collect()
+    of_network.chain(changed_name(spec, observed)).chain(changed_settings_in_files(spec, observed)).collect()
+}
+
+/// Finds a new name of a cluster whose folder on a share has the old one.
+fn changed_name(spec: &Spec, observed: &Observed) -> Option<Changed> {
+    let mounting = spec.nodes.iter().filter(|(_, node)| spec.share_of(node.role).is_some());
+    let folder = ValueInFile { file: &unit_file(unit::SHARE), before: " mount fmp-" };
+    Some(Changed::new("cluster.name", &spec.name, folder.changed_value(mounting, observed, |_| &spec.name)?))
 }
 
 /// Finds a change to an external network. FMP gave pods their addresses, and another network does not know the routes
