@@ -3,7 +3,7 @@
 //! A route is a list of hops, and each hop changes one thing: the control plane, etcd, or the programs of nodes. A hop is a complete
 //! wanted state, so the planner handles it like any other. The route follows from `cluster.toml` and `bundle.lock` alone.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, collections::BTreeSet};
 
 use crate::{
     Digest, KubeVersion,
@@ -14,16 +14,11 @@ use crate::{
 
 /// By how many minor versions [upstream](https://kubernetes.io/releases/version-skew-policy/#kubelet) lets a kubelet be older than
 /// the apiservers.
-const MOST_MINORS_BEHIND: u16 = 3;
+#[doc(hidden)]
+pub const MOST_MINORS_BEHIND: u16 = 3;
 
-/// The artifacts that a hop of the control plane replaces.
-const CONTROL_PLANE: [&str; 4] = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl"];
-
-/// The artifacts that a hop of etcd replaces.
-const ETCD: [&str; 3] = ["etcd", "etcdctl", "etcdutl"];
-
-/// The artifacts that a hop of the nodes replaces. All other artifacts have their final version from the start.
-const NODES: [&str; 14] = [
+/// The artifacts that a hop of the nodes replaces besides their services.
+const OF_NODES: [&str; 12] = [
     "bridge",
     "containerd",
     "containerd-shim-runc-v2",
@@ -31,8 +26,6 @@ const NODES: [&str; 14] = [
     "ctr",
     "flanneld",
     "host-local",
-    "kube-proxy",
-    "kubelet",
     "loopback",
     "metrics-server-image",
     "pause-image",
@@ -52,6 +45,30 @@ pub enum Part {
     Etcd,
     /// The kubelets go to the version of the control plane, with the container runtime and the pod network. Each node is drained.
     Nodes,
+}
+
+impl Part {
+    /// The programs of this part that have its version and a unit of the same name.
+    #[doc(hidden)]
+    pub const fn services(self) -> &'static [&'static str] {
+        match self {
+            Self::Nothing => &[],
+            Self::ControlPlane => &["kube-apiserver", "kube-controller-manager", "kube-scheduler"],
+            Self::Etcd => &["etcd"],
+            Self::Nodes => &["kubelet", "kube-proxy"],
+        }
+    }
+
+    /// The artifacts that a hop of this part replaces. Artifacts of no part have their final version from the start.
+    fn artifacts(self) -> impl Iterator<Item = &'static str> {
+        let others: &[&str] = match self {
+            Self::Nothing => &[],
+            Self::ControlPlane => &["kubectl"],
+            Self::Etcd => &["etcdctl", "etcdutl"],
+            Self::Nodes => &OF_NODES,
+        };
+        self.services().iter().chain(others).copied()
+    }
 }
 
 /// The versions that a cluster has after one hop.
@@ -92,21 +109,16 @@ impl Hop {
     /// The next hop, which takes the artifacts of `part` from `from`. These belong to Kubernetes `version`.
     fn then(&self, part: Part, version: KubeVersion, from: &Lock) -> Self {
         let mut next = Self { part, ..self.clone() };
-        let names: &[&str] = match part {
-            Part::Nothing => &[],
-            Part::ControlPlane => {
-                next.control_plane = version;
-                &CONTROL_PLANE
-            }
-            Part::Etcd => &ETCD,
+        match part {
+            Part::Nothing | Part::Etcd => {}
+            Part::ControlPlane => next.control_plane = version,
             Part::Nodes => {
                 next.kubelets = version;
                 // Without it, nodes use the runc of their operating system.
                 next.lock.remove("runc");
-                &NODES
             }
-        };
-        next.lock.merge(names.iter().filter_map(|name| from.entry(name).cloned()).collect());
+        }
+        next.lock.merge(part.artifacts().filter_map(|name| from.entry(name).cloned()).collect());
         next
     }
 }
@@ -168,13 +180,19 @@ impl Route {
 
 /// The hops that bring a cluster with the release `etcd` to the artifacts `programs` of the next minor version.
 fn parts_to(version: KubeVersion, programs: &Lock, etcd: &str) -> Vec<Part> {
-    let release = |text: &str| semver::Version::parse(text).ok();
     let mut parts = vec![Part::ControlPlane];
-    if release(etcd_of(programs)) > release(etcd) {
+    if release_numbers(etcd_of(programs)) > release_numbers(etcd) {
         parts.insert(usize::from(minor::works_with_etcd(version, etcd)), Part::Etcd);
     }
     parts.extend(programs.entry("kubelet").map(|_| Part::Nodes));
     parts
+}
+
+/// The three numbers of a release such as `3.6.5`.
+#[doc(hidden)]
+pub fn release_numbers(release: &str) -> Option<[u16; 3]> {
+    let semver::Version { major, minor, patch, .. } = release.parse().ok()?;
+    Some([major.try_into().ok()?, minor.try_into().ok()?, patch.try_into().ok()?])
 }
 
 fn etcd_of(lock: &Lock) -> &str {
@@ -187,8 +205,15 @@ pub fn earlier_artifacts(from: KubeVersion, to: KubeVersion) -> Vec<(KubeVersion
     let versions = [from].into_iter().chain(known.filter(|version| version.minor > from.minor));
     let with_names = |version: KubeVersion| {
         let has_nodes = (version.minor - from.minor).is_multiple_of(MOST_MINORS_BEHIND);
-        let nodes = NODES.into_iter().filter(|_| has_nodes);
-        (version, CONTROL_PLANE.into_iter().chain(ETCD).chain(nodes).collect())
+        let nodes = Part::Nodes.artifacts().filter(|_| has_nodes);
+        (version, Part::ControlPlane.artifacts().chain(Part::Etcd.artifacts()).chain(nodes).collect())
     };
     versions.filter(|version| version.minor < to.minor).map(with_names).collect()
+}
+
+/// Like [`earlier_artifacts`], for a cluster whose nodes may have any of the versions `stops`. The route takes the nodes through each.
+#[doc(hidden)]
+pub fn artifacts_through(stops: &BTreeSet<KubeVersion>, to: KubeVersion) -> Vec<(KubeVersion, Vec<&'static str>)> {
+    let ends = stops.iter().skip(1).map(|stop| to.min(*stop)).chain([to]);
+    stops.iter().zip(ends).flat_map(|(from, end)| earlier_artifacts(*from, end)).collect()
 }

@@ -138,6 +138,9 @@ fn fill_plan(plan: &mut Plan, inputs: Inputs<'_>, unread: &Unread, release: &Rel
         expand::hold_back(sides, &mut deltas, &mut held_files);
     }
     expand::hold_back(sides, &mut deltas, &mut held_files);
+    if versions.control_plane_changes() {
+        postponed.extend(postpone::keep_version_of_backups(sides, &mut deltas));
+    }
     diff::release_waiting_nodes(sides, &mut deltas, |deltas| {
         expand::free(sides, deltas, |unit| &*unit.name == KUBELET)
     });

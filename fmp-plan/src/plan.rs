@@ -54,6 +54,17 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// Takes all steps out of the plan, and lets their changes wait.
+    pub(crate) fn hold(&mut self, until: &str) {
+        let waiting = |Change { id, .. }| {
+            let node = id.split('/').next().filter(|scope| *scope != "cluster").and_then(|scope| scope.parse().ok());
+            Waiting { what: id, until: until.to_owned(), node }
+        };
+        self.waiting.extend(self.changes.drain(..).map(waiting));
+        (self.steps, self.texts, self.basis.facts) = Default::default();
+        self.sort_lists();
+    }
+
     /// Sorts the changes and the waiting changes. Those of whole hosts come first, then those of the cluster, then those of
     /// each node.
     pub(crate) fn sort_lists(&mut self) {

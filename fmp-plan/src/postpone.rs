@@ -9,16 +9,16 @@ use fmp_core::{
     observed::Fact,
     resource::{Resource, ResourceId},
     role::paths::{
-        STORE, key,
-        unit::{CONTAINERD, KUBELET},
+        BACKUP_SETTINGS, BUNDLE_LOCK, STORE, key,
+        unit::{APISERVER, CONTAINERD, KUBELET},
         unit_file,
     },
 };
 
 use crate::{
     action::Action,
-    diff::{Delta, Pods, Sides, Task},
-    plan::{Reason, Waiting},
+    diff::{Delta, HostView, Pods, Sides, Task, wanted_file},
+    plan::{Reason, Verb, Waiting},
 };
 
 /// Keeps the file of `unit` as it is on all mains that have one. Returns these files as waiting changes.
@@ -36,9 +36,7 @@ pub(crate) fn keep_version(sides: Sides<'_>, deltas: &mut [Delta], unit: &str, u
         if deltas[file.index()].work().is_none() || !text.is_some_and(|text| text.contains(STORE)) {
             continue;
         }
-        deltas[file.index()] = Delta::InSync;
-        let what = sides.desired.id(file).to_string();
-        waiting.push(Waiting { what, until: until.to_owned(), node: Some(main.clone()) });
+        waiting.push(keep_file(sides, deltas, file, until));
         if let Delta::Work(work) = &mut deltas[unit.index()]
             && matches!(work.task, Task::Unit { action: Action::RestartUnit { .. }, .. })
         {
@@ -49,6 +47,32 @@ pub(crate) fn keep_version(sides: Sides<'_>, deltas: &mut [Delta], unit: &str, u
         }
     }
     waiting
+}
+
+/// Keeps the files from which backups take their version, on each main whose apiserver keeps its version for now.
+pub(crate) fn keep_version_of_backups(sides: Sides<'_>, deltas: &mut [Delta]) -> Vec<Waiting> {
+    let (path, mut waiting) = (unit_file(APISERVER), Vec::new());
+    for (main, _) in sides.spec.mains() {
+        let find = |path: &str| sides.desired.find(&ResourceId::node(main, key::file(path)));
+        let Some((unit, wanted)) = find(&path).zip(wanted_file(sides.desired, main, &path)) else { continue };
+        let is_written = HostView::new(sides.observed, main).text(wanted) == Fact::Known(&*wanted.content.text);
+        if is_written || deltas[unit.index()].work().is_some() {
+            continue;
+        }
+        for file in [BACKUP_SETTINGS, BUNDLE_LOCK].into_iter().filter_map(find) {
+            if deltas[file.index()].work().is_some_and(|work| work.verb == Verb::Update) {
+                waiting.push(keep_file(sides, deltas, file, &format!("{} is settled", sides.desired.id(unit))));
+            }
+        }
+    }
+    waiting
+}
+
+/// Lets a file count as in sync, and returns it as a waiting change.
+fn keep_file(sides: Sides<'_>, deltas: &mut [Delta], file: Handle, until: &str) -> Waiting {
+    deltas[file.index()] = Delta::InSync;
+    let id = sides.desired.id(file);
+    Waiting { what: id.to_string(), until: until.to_owned(), node: id.scope.node().cloned() }
 }
 
 /// Starts a stopped containerd with its present files if its node has to be drained. The kubelet waits for the next plan. Returns
@@ -67,11 +91,7 @@ pub(crate) fn start_containerd_before_drain(sides: Sides<'_>, deltas: &mut [Delt
             continue;
         }
         deltas[kubelet.index()] = Delta::Blocked { until: UNTIL.to_owned() };
-        for file in files {
-            deltas[file.index()] = Delta::InSync;
-            let what = sides.desired.id(file).to_string();
-            waiting.push(Waiting { what, until: UNTIL.to_owned(), node: Some(node.clone()) });
-        }
+        waiting.extend(files.into_iter().map(|file| keep_file(sides, deltas, file, UNTIL)));
     }
     waiting
 }

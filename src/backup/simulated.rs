@@ -43,7 +43,7 @@ pub(super) async fn make(cluster: &Cluster, world: &SimWorld, to: &Path) -> miet
         cluster_id: content.cluster_id().to_owned(),
         node: node.clone(),
         created: SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs()),
-        kubernetes: content.newest_kubelet().unwrap_or(cluster.spec.kubernetes),
+        kubernetes: content.kubernetes().unwrap_or(cluster.spec.kubernetes),
         // The simulated etcd counts no revisions. A real one needs at least one for each object.
         revision: keys,
         keys,

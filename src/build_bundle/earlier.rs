@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fmp_bundle::{Manifest, Selection, Store, lock::SourceKind};
-use fmp_core::{KubeVersion, bundle::Lock, spec::Spec, upgrade::earlier_artifacts};
+use fmp_core::{KubeVersion, bundle::Lock, spec::Spec, upgrade::artifacts_through};
 use miette::miette;
 
 use super::{Event, Options};
@@ -24,24 +24,26 @@ pub(super) struct Builder<'a> {
 
 impl Builder<'_> {
     /// Returns `built` with the earlier versions. What the `previous` lock has of them stays as it is. `--update` keeps only the
-    /// oldest version, which the cluster runs before the upgrade.
+    /// oldest version, which the cluster runs before the upgrade, unless it raises the target.
     pub(super) fn add_to(&self, built: Lock, previous: Option<&Lock>) -> miette::Result<Lock> {
         let Some(to) = built.kubernetes() else { return Ok(built) };
-        let Some(from) = self.options.upgrade_from.or_else(|| start(previous?, to)) else { return Ok(built) };
+        let stops = wanted_stops(self.options, previous, to);
+        let Some(&from) = stops.first() else { return Ok(built) };
+        let is_raised = previous.and_then(Lock::kubernetes).is_some_and(|locked| locked.minor < to.minor);
         if from.minor < to.minor {
             (self.events)(Event::Note(format!(
                 "adding what the upgrade from {from} needs; `--upgrade-from {to}` leaves it out"
             )));
         }
         let mut earlier = Vec::new();
-        for (version, mut names) in earlier_artifacts(from, to) {
+        for (version, mut names) in artifacts_through(&stops, to) {
             let locks = previous.into_iter().flat_map(|lock| [lock].into_iter().chain(lock.earlier().get(&version)));
             // The lock in a backup may have an apiserver that is newer than its kubelet.
             let has_version = |lock: &&Lock| {
                 let mut versions = ["kube-apiserver", "kubelet"].into_iter().filter_map(|name| lock.entry(name));
                 lock.entry("kube-apiserver").is_some() && versions.all(|entry| entry.version == version.to_string())
             };
-            let known = locks.rev().find(has_version).filter(|_| version == from || !self.options.update);
+            let known = locks.rev().find(has_version).filter(|_| version == from || is_raised || !self.options.update);
             // The cluster needs nothing in an earlier version that it does not need in the wanted one.
             names.retain(|name| built.entry(name).is_some());
             earlier.push((version, self.artifacts(version, &names, known.map(|lock| only(lock, &names)).as_ref())?));
@@ -74,19 +76,21 @@ impl Builder<'_> {
 /// Returns `spec` with what its charts make during the upgrade. They may name another image for each version.
 pub(super) fn with_charts(files: &Files, spec: &Spec, options: &Options, previous: Option<&Lock>) -> Spec {
     let (to, mut spec) = (spec.kubernetes, spec.clone());
-    if let Some(from) = options.upgrade_from.or_else(|| start(previous?, to)) {
-        render_for_upgrade(files, &mut spec, earlier_artifacts(from, to).into_iter().map(|(version, _)| version));
-    }
+    let route = artifacts_through(&wanted_stops(options, previous, to), to);
+    render_for_upgrade(files, &mut spec, route.into_iter().map(|(version, _)| version));
     spec
 }
 
-/// The version from which a cluster with the `previous` lock comes, if its upgrade to `to` has several hops.
-fn start(previous: &Lock, to: KubeVersion) -> Option<KubeVersion> {
-    let locked = previous.kubernetes()?;
-    if locked.minor >= to.minor {
-        return previous.earlier().keys().next().copied();
-    }
-    (locked.minor + 1 < to.minor).then_some(locked)
+fn wanted_stops(options: &Options, previous: Option<&Lock>, to: KubeVersion) -> BTreeSet<KubeVersion> {
+    options.upgrade_from.map(|from| [from].into()).or_else(|| Some(stops(previous?, to))).unwrap_or_default()
+}
+
+/// The versions that nodes of a cluster with the `previous` lock may have, if its upgrade to `to` has several hops. The lock does
+/// not show how far the cluster has come on its route.
+fn stops(previous: &Lock, to: KubeVersion) -> BTreeSet<KubeVersion> {
+    let on_route = previous.earlier().iter().filter(|(_, lock)| lock.entry("kubelet").is_some());
+    let last = previous.kubernetes().filter(|locked| !previous.earlier().is_empty() || locked.minor + 1 < to.minor);
+    on_route.map(|(version, _)| *version).chain(last).filter(|stop| stop.minor < to.minor).collect()
 }
 
 fn only(lock: &Lock, names: &[&str]) -> Lock {
@@ -101,6 +105,7 @@ mod tests {
     fn an_upgrade_starts_at_the_previous_lock_and_a_repeated_build_keeps_its_start() {
         let version = |text: &str| text.parse::<KubeVersion>().unwrap();
         let old = Lock::parse(include_str!("../../fixtures/bundle.lock")).unwrap();
+        let start = |previous: &Lock, to| stops(previous, to).first().copied();
         assert_eq!(start(&old, version("1.37.3")), Some(version("1.29.15")));
         assert_eq!(start(&old, version("1.30.14")), None, "one minor version is one plan");
         assert_eq!(start(&old, version("1.29.15")), None);
@@ -108,5 +113,6 @@ mod tests {
         assert_eq!(start(&on_route, version("1.29.16")), Some(version("1.27.16")));
         assert_eq!(start(&on_route, version("1.28.15")), Some(version("1.27.16")), "the upgrade ends earlier");
         assert_eq!(start(&on_route, version("1.30.14")), Some(version("1.27.16")), "it goes further");
+        assert!(stops(&on_route, version("1.32.13")).contains(&version("1.29.15")), "nodes may have the old target");
     }
 }

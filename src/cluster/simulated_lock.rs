@@ -14,7 +14,7 @@ use fmp_core::{
     observed::NodeSeen,
     role::{self, LowerError},
     spec::{ImageSource, Spec},
-    upgrade::earlier_artifacts,
+    upgrade::artifacts_through,
 };
 use miette::IntoDiagnostic;
 use serde::Deserialize;
@@ -31,26 +31,27 @@ const SIZE: u64 = 1000;
 /// The lock for the cluster whose simulated state is in the file `state`.
 pub(crate) fn of(spec: &Spec, state: &Path) -> miette::Result<Lock> {
     let lock = with_components(of_version(spec)?, spec)?;
-    let Some(from) = oldest_kubelet(state).filter(|from| from.minor + 1 < spec.kubernetes.minor) else {
+    let stops = versions_of_kubelets(state).unwrap_or_default();
+    if stops.first().is_none_or(|from| from.minor + 1 >= spec.kubernetes.minor) {
         return Ok(lock);
-    };
+    }
     let earlier = |(version, names): (KubeVersion, Vec<&str>)| {
         let mut whole = for_kubernetes(Lock::parse(USUAL).into_diagnostic()?, version)?;
         add_manifests_of_images(&mut whole, spec);
         Ok((version, names.iter().filter_map(|name| whole.entry(name).cloned()).collect()))
     };
-    let earlier: miette::Result<Vec<_>> = earlier_artifacts(from, spec.kubernetes).into_iter().map(earlier).collect();
+    let earlier: miette::Result<Vec<_>> = artifacts_through(&stops, spec.kubernetes).into_iter().map(earlier).collect();
     Ok(lock.with_earlier(earlier?))
 }
 
-/// The version of the oldest kubelet in a simulated cluster. An upgrade with several hops begins there.
-fn oldest_kubelet(state: &Path) -> Option<KubeVersion> {
+/// The versions of the kubelets in a simulated cluster. An upgrade with several hops begins at the oldest.
+fn versions_of_kubelets(state: &Path) -> Option<BTreeSet<KubeVersion>> {
     #[derive(Deserialize)]
     struct World {
         nodes: BTreeMap<String, NodeSeen>,
     }
     let World { nodes } = serde_json::from_slice(&fs::read(state).ok()?).ok()?;
-    nodes.values().filter_map(|node| node.kubelet_version.parse().ok()).min()
+    Some(nodes.values().filter_map(|node| node.kubelet_version.parse().ok()).collect())
 }
 
 /// Adds what the components and the platform of `spec` need besides. Entries that `lock` has keep their digests.

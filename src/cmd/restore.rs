@@ -14,7 +14,8 @@ use super::{Exit, cli::RestoreArgs, output};
 /// `fmp restore`.
 pub(crate) async fn run(cluster: &Cluster, args: &RestoreArgs) -> miette::Result<Exit> {
     let backup = fmp::restore::open(cluster, &args.backup, args.identity.as_deref()).await?;
-    if let Err(refusal) = fmp::restore::check(&backup).await? {
+    // The restore makes the same checks. They come first only to spare a person the question.
+    if !args.yes && let Err(refusal) = fmp::restore::check(&backup).await? {
         return Ok(print_refusal(&refusal));
     }
     if !is_confirmed(cluster.spec(), &backup, args).await? {
@@ -39,7 +40,7 @@ fn print_refusal(refusal: &Refusal) -> Exit {
 async fn is_confirmed(spec: &Spec, backup: &Opened<'_>, args: &RestoreArgs) -> miette::Result<bool> {
     let mains = spec.mains().map(|(main, _)| main.as_str()).collect::<Vec<_>>().join(", ");
     output::print(&format!(
-        "{}\nIts state is restored on {mains}. What was changed in the API after the backup is lost.\n",
+        "{}\nA restore gives its state to {mains}. What was changed in the API after the backup is lost.\n",
         super::backup::origin(backup.description())
     ));
     if args.yes {

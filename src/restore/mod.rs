@@ -13,7 +13,7 @@ use fmp_core::{
     observed::{Fact, Observation, Observed},
 };
 use fmp_exec::{Applied, Context, Failure, run::earlier};
-use fmp_plan::{Action, Plan, Standing, Step, step::Subject};
+use fmp_plan::{Action, Plan, Standing, Step, step::Subject, upgrade::advice_for_restore};
 use fmp_providers::{
     driver::lease::Lease,
     hosts::{EtcdOrigin, Restore},
@@ -60,6 +60,8 @@ impl std::error::Error for Refusal {}
 pub struct Opened<'a> {
     cluster: &'a Cluster,
     backup: OpenBackup,
+    /// The version of Kubernetes that wrote the data. A snapshot does not name it.
+    version: Option<KubeVersion>,
 }
 
 impl Opened<'_> {
@@ -85,28 +87,30 @@ pub async fn open<'a>(cluster: &'a Cluster, file: &Path, identity: Option<&Path>
         Some(identity) => OpenBackup::open(cluster, &file.path(), identity).await?,
         None => OpenBackup::of_snapshot(cluster, connections, &file.path()).await?,
     };
-    Ok(Opened { cluster, backup })
+    let version = (identity.is_some() || cluster.is_simulated()).then_some(backup.description.kubernetes);
+    Ok(Opened { cluster, backup, version })
 }
 
 /// Checks whether the hosts allow a restore now, and changes nothing. Use it before you ask a person for a confirmation.
 ///
 /// # Errors
 /// The cluster can't be observed.
-pub async fn check(Opened { cluster, backup }: &Opened<'_>) -> Result<Result<(), Refusal>> {
-    Ok(examine(cluster, backup).await?.map(drop))
+pub async fn check(opened: &Opened<'_>) -> Result<Result<(), Refusal>> {
+    Ok(examine(opened).await?.map(drop))
 }
 
 /// Gives the mains the content of a backup. Machines of mains are created or switched on if necessary.
 ///
 /// # Errors
 /// Another run has the lease, or a host failed. The same call continues an interrupted restore.
-pub async fn restore(Opened { cluster, backup }: &Opened<'_>) -> Result<Result<(), Refusal>> {
+pub async fn restore(opened: &Opened<'_>) -> Result<Result<(), Refusal>> {
+    let Opened { cluster, backup, .. } = opened;
     let connections = cluster.connections()?;
-    let mut seen = examine(cluster, backup).await?;
+    let mut seen = examine(opened).await?;
     if let Ok(Seen { observed, .. }) = &seen
         && start_machines(cluster, connections, observed).await?
     {
-        seen = examine(cluster, backup).await?;
+        seen = examine(opened).await?;
     }
     let Seen { observed, origin } = match seen {
         Ok(seen) => seen,
@@ -137,7 +141,7 @@ struct Seen {
 }
 
 /// Observes the hosts, and checks that the backup may be restored on them.
-async fn examine(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<Seen, Refusal>> {
+async fn examine(Opened { cluster, backup, version }: &Opened<'_>) -> Result<Result<Seen, Refusal>> {
     let (connections, observed) = (cluster.connections()?, cluster.observe(QuestionSet::Plan).await?);
     let mut origins = BTreeMap::new();
     let has_data = |main: &NodeName| !cluster.is_simulated() && observed.host(main).is_some_and(|host| host.etcd_data);
@@ -147,7 +151,9 @@ async fn examine(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<Seen, 
         }
     }
     let mut obstacles = obstacles::find(&cluster.spec, &observed, &backup.description, &origins);
-    obstacles.extend(skipped_versions(cluster, &observed, backup.description.kubernetes)?);
+    // Advice to reinstall hosts must not reach a person whose cluster is alive, or who has taken the wrong backup.
+    let version = version.filter(|_| obstacles.is_empty());
+    obstacles.extend(version.and_then(|version| advice_for_restore(&cluster.spec, &observed, version)).map(|it| it.to_string()));
     if !obstacles.is_empty() {
         return Ok(Err(Refusal::Obstacles(obstacles)));
     }
@@ -157,21 +163,6 @@ async fn examine(cluster: &Cluster, backup: &OpenBackup) -> Result<Result<Seen, 
         None => EtcdOrigin::new(backup.description.files[SNAPSHOT]).into_diagnostic()?,
     };
     Ok(Ok(Seen { observed, origin }))
-}
-
-/// Refuses a backup from the middle of an upgrade if the mains would start it with a much later version. New mains don't show how far
-/// the upgrade had come, so they get the version in `cluster.toml`.
-fn skipped_versions(cluster: &Cluster, observed: &Observation, backup: KubeVersion) -> Result<Option<String>> {
-    if cluster.route()?.is_direct() {
-        return Ok(None);
-    }
-    let starts = cluster.present_hop(observed)?.control_plane;
-    Ok((starts.minor > backup.minor + 1).then(|| {
-        format!(
-            "the backup is of Kubernetes {backup}, and the mains would start {starts}; write {backup} into cluster.toml, run `fmp \
-             bundle build --update`, restore it on empty mains, and upgrade afterwards"
-        )
-    }))
 }
 
 /// Creates the machines of mains that do not exist, and switches on those that are off. Returns whether there were any.

@@ -18,7 +18,7 @@ use crate::{
     action::{Evict, UnitBefore},
     plan::{Reason, Verb},
     step::Budget,
-    upgrade::hop_of,
+    upgrade::change_of_hop,
 };
 
 /// Returns what a person should see directly above the question whether to carry out the plan: the cluster's name, the main
@@ -109,7 +109,7 @@ fn is_installation(plan: &Plan) -> bool {
 
 /// The hop of a long upgrade, or else the upgrades of Kubernetes, etcd and containerd.
 fn new_versions(plan: &Plan) -> Vec<String> {
-    if let Some(hop) = hop_of(plan).filter(|hop| hop.starts_with("hop ")) {
+    if let Some(hop) = change_of_hop(plan) {
         return vec![format!("upgrade, {hop}")];
     }
     let [control_plane, kubelets] = ["kube-apiserver", "kubelet"].map(|program| versions_of(plan, program));

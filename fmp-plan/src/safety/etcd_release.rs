@@ -4,6 +4,8 @@
 
 use std::collections::BTreeMap;
 
+use fmp_core::upgrade::release_numbers;
+
 use super::Versions;
 
 /// The release that every member needs before the first one goes to 3.6.
@@ -24,11 +26,6 @@ pub(crate) enum EtcdObstacle {
     Refused(String),
     /// The members keep their release for now. Everything else goes on.
     Later(String),
-}
-
-/// The three numbers of a release such as `3.6.5`.
-pub(crate) fn release_numbers(release: &str) -> Option<[u16; 3]> {
-    release.split('.').map(|number| number.parse().ok()).collect::<Option<Vec<u16>>>()?.try_into().ok()
 }
 
 impl EtcdReleases {

@@ -41,7 +41,7 @@ pub use disk::Refused as DiskRefused;
 pub(crate) use disk::disk_refused;
 pub use drains::permit_drain;
 pub(crate) use drains::{destinations, permit_last_drain};
-pub(crate) use etcd_release::{EtcdObstacle, EtcdReleases, release_numbers};
+pub(crate) use etcd_release::{EtcdObstacle, EtcdReleases};
 pub(crate) use foreign::foreign;
 pub(crate) use keys::{KeyObstacle, KeyVerdict, facts_about_keys, judge_keys, needed_by_secrets, running_keys};
 pub(crate) use lasting::judge as judge_settings;

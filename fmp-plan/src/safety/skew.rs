@@ -214,7 +214,7 @@ impl Versions {
     }
 
     /// Whether a part of the control plane has another minor version than the wanted one.
-    pub(super) fn control_plane_changes(&self) -> bool {
+    pub(crate) fn control_plane_changes(&self) -> bool {
         self.known_parts().any(|((part, _), seen)| !part.is_on_work_nodes() && seen.version.minor != self.wanted.minor)
     }
 

@@ -4,6 +4,7 @@
 //! before this version starts.
 
 mod position;
+mod restore;
 
 use std::sync::Arc;
 
@@ -12,20 +13,24 @@ use fmp_core::{
     observed::{Details, Observed},
     role::{self, LowerError, Lowered},
     spec::Spec,
-    upgrade::{Hop, Part, Route},
+    upgrade::{Hop, Part, Route, release_numbers},
 };
 
 use self::position::Position;
 pub(crate) use self::position::next_hops;
+pub use self::restore::{RestoreAdvice, advice_for_restore};
 use crate::{
     Inputs, Plan,
     diff::Release,
     dry_run,
     plan::Note,
-    safety::{EtcdReleases, begins_minor_upgrade, release_numbers},
+    safety::{EtcdReleases, begins_minor_upgrade},
 };
 
 const SUBJECT_OF_NOTES: &str = "upgrade";
+
+/// How the note of a hop begins. The formats of plans have no field for the hop.
+const HOP: &str = "hop ";
 
 /// The wanted state of a cluster, and the route to it.
 #[derive(Debug, Clone, Copy)]
@@ -108,14 +113,20 @@ impl<'a> Goal<'a> {
         };
         let Some(next_hop) = hops.get(reached + 1).filter(|_| is_complete) else { return plan_for(reached) };
         // The plan for the present hop would undo what an interrupted run has prepared for the next one, such as a drain.
-        if position::is_delivered(self.spec, next_hop, observed) {
-            let next = plan_for(reached + 1)?;
-            if next.plan.waiting.is_empty() {
-                return Ok(next);
-            }
-        }
+        let prepared = match position::is_delivered(self.spec, next_hop, observed).then(|| plan_for(reached + 1)).transpose()? {
+            Some(next) if next.plan.waiting.is_empty() => return Ok(next),
+            other => other,
+        };
         let present = plan_for(reached)?;
-        if present.plan.steps.is_empty() { plan_for(reached + 1) } else { Ok(present) }
+        if !present.plan.steps.is_empty() {
+            return Ok(present);
+        }
+        let mut next = prepared.map_or_else(|| plan_for(reached + 1), Ok)?;
+        // Steps that leave the cluster at the present hop would be undone by the plan for that hop.
+        if !next.plan.waiting.is_empty() && !position::is_reached_by(next_hop, &next.plan) {
+            next.plan.hold("this hop can begin");
+        }
+        Ok(next)
     }
 }
 
@@ -125,7 +136,7 @@ fn notes(hops: &[Hop], at: usize) -> Vec<Note> {
     let whole = format!("from {} to {}", hops[0].control_plane, hops[last].control_plane);
     let this = match at {
         0 => format!("{last} hops {whole} follow after this plan"),
-        _ => format!("hop {at} of {last} {whole}: {}", describe(&hops[at - 1], &hops[at])),
+        _ => format!("{HOP}{at} of {last} {whole}: {}", describe(&hops[at - 1], &hops[at])),
     };
     let later: Vec<String> = hops[at..].windows(2).map(|pair| describe(&pair[0], &pair[1])).collect();
     let later = (!later.is_empty()).then(|| format!("later plans: {}", later.join("; ")));
@@ -135,6 +146,11 @@ fn notes(hops: &[Hop], at: usize) -> Vec<Note> {
 /// The hop to which `plan` belongs, in words. `None` if the plan is not part of an upgrade with several hops.
 pub fn hop_of(plan: &Plan) -> Option<&str> {
     plan.notes.iter().find(|note| note.about == SUBJECT_OF_NOTES).map(|note| note.what.as_str())
+}
+
+/// Like [`hop_of`], without the plan that comes before the first hop.
+pub(crate) fn change_of_hop(plan: &Plan) -> Option<&str> {
+    hop_of(plan).filter(|words| words.starts_with(HOP))
 }
 
 /// What `hop` changes in a cluster that has the versions of `before`, such as `etcd 3.5.36 to 3.6.17`.

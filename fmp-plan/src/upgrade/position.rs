@@ -5,24 +5,21 @@
 use std::{borrow::Cow, collections::BTreeMap};
 
 use fmp_core::{
-    KubeVersion,
+    KubeVersion, NodeName,
     observed::{Details, Fact, Host, Observed},
     paths::{STORE, kubernetes_path, kubernetes_version, store_path, unit_file},
     spec::{Role, Spec},
-    upgrade::{Hop, Part},
+    upgrade::{Hop, Part, release_numbers},
 };
 
-use crate::safety::release_numbers;
-
-const CONTROL_PLANE: [&str; 3] = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"];
-const NODES: [&str; 2] = ["kubelet", "kube-proxy"];
+use crate::{Plan, safety::kubelet_version};
 
 /// How far a cluster has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Position {
     /// The last hop whose program is running on a host, or is named in a unit file.
     pub(super) reached: usize,
-    /// Whether no program on a host that answers is older than this hop wants it.
+    /// Whether no program is known to be older than this hop wants it.
     pub(super) is_complete: bool,
 }
 
@@ -53,10 +50,10 @@ pub(super) fn position(spec: &Spec, hops: &[Hop], observed: &Observed, etcd: &BT
     // For each program that was seen: the first hop that wants this version, and the first hop that wants a later one.
     let mut seen: Vec<(usize, usize)> = Vec::new();
     let first = |is: &dyn Fn(&Hop) -> bool| hops.iter().position(is);
-    for host in spec.nodes.keys().filter_map(|node| observed.host(node)) {
-        for program in CONTROL_PLANE.into_iter().chain(NODES) {
-            let wanted = |hop: &Hop| if NODES.contains(&program) { hop.kubelets } else { hop.control_plane }.minor;
-            for version in paths_of(host, program).filter_map(|path| kubernetes_version(path, program)) {
+    for node in spec.nodes.keys() {
+        for part in [Part::ControlPlane, Part::Nodes] {
+            let wanted = |hop: &Hop| if part == Part::Nodes { hop.kubelets } else { hop.control_plane }.minor;
+            for version in versions_on(observed, node, part) {
                 let (own, later) =
                     (first(&|hop| wanted(hop) >= version.minor), first(&|hop| wanted(hop) > version.minor));
                 seen.push((own.unwrap_or(last), later.unwrap_or(hops.len())));
@@ -78,9 +75,30 @@ pub(super) fn position(spec: &Spec, hops: &[Hop], observed: &Observed, etcd: &BT
     Position { reached, is_complete: seen.iter().all(|(_, later)| reached < *later) }
 }
 
+/// The versions of Kubernetes in which `node` runs `part`, or would start it. The Node of a silent host still names its kubelet.
+pub(super) fn versions_on(observed: &Observed, node: &NodeName, part: Part) -> Vec<KubeVersion> {
+    match observed.hosts.get(node) {
+        Some(Fact::Known(host)) => {
+            let versions = |&program| paths_of(host, program).filter_map(move |path| kubernetes_version(path, program));
+            part.services().iter().flat_map(versions).collect()
+        }
+        Some(Fact::Unknown(_)) | None if part == Part::Nodes => {
+            let seen = observed.api.known().and_then(|api| api.nodes.get(node.as_str()));
+            Vec::from_iter(seen.and_then(|seen| kubelet_version(&seen.kubelet_version)))
+        }
+        Some(Fact::Absent | Fact::Unknown(_)) | None => Vec::new(),
+    }
+}
+
+/// Whether the plan for `hop` starts one of the programs by which [`position`] knows the hop.
+pub(super) fn is_reached_by(hop: &Hop, plan: &Plan) -> bool {
+    let mut started = plan.steps.iter().filter_map(|step| step.action.starts()?.strip_suffix(".service"));
+    started.any(|program| hop.part.services().contains(&program))
+}
+
 fn may_have_control_plane(spec: &Spec, observed: &Observed) -> bool {
     spec.mains().any(|(main, _)| match observed.hosts.get(main) {
-        Some(Fact::Known(host)) => CONTROL_PLANE.iter().any(|program| paths_of(host, program).next().is_some()),
+        Some(Fact::Known(host)) => Part::ControlPlane.services().iter().any(|program| paths_of(host, program).next().is_some()),
         Some(Fact::Absent) => false,
         Some(Fact::Unknown(_)) | None => true,
     })

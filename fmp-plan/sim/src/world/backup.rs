@@ -35,6 +35,9 @@ pub struct SavedCluster {
     managers: Managers,
     drained: BTreeSet<String>,
     lost_before: u32,
+    /// The version of the newest apiserver.
+    #[serde(default, skip_serializing)]
+    apiserver: Option<KubeVersion>,
 }
 
 impl SavedCluster {
@@ -42,6 +45,12 @@ impl SavedCluster {
     pub fn cluster_id(&self) -> &str {
         let id = self.trust.iter().find(|(what, ..)| *what == Holding::ClusterId).and_then(|(.., file)| file.text());
         id.unwrap_or_default().trim_end()
+    }
+
+    /// The version of Kubernetes that wrote the objects.
+    #[doc(hidden)]
+    pub fn kubernetes(&self) -> Option<KubeVersion> {
+        self.apiserver.or_else(|| self.newest_kubelet())
     }
 
     /// The version of the newest kubelet.
@@ -56,6 +65,11 @@ impl SavedCluster {
 }
 
 impl World {
+    /// The version of the newest apiserver that runs.
+    pub(crate) fn newest_apiserver(&self) -> Option<KubeVersion> {
+        self.mains().filter_map(|(_, host)| host.running_version(APISERVER, "kube-apiserver")).max()
+    }
+
     /// Makes a backup on a main. `None` if etcd does not answer there.
     pub fn back_up(&self, main: &NodeName) -> Option<SavedCluster> {
         let (host, etcd) = (self.hosts.get(main)?, self.etcd.as_ref()?);
@@ -74,6 +88,7 @@ impl World {
             managers: self.managers.clone(),
             drained: self.drained.clone(),
             lost_before: etcd.lost_before,
+            apiserver: self.newest_apiserver(),
         })
     }
 
