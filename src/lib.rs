@@ -74,7 +74,8 @@ use fmp_core::{
 use fmp_plan::{Plan, upgrade::Goal};
 
 /// Makes the plan that brings a cluster from the observed state to the state in its specification. For an
-/// [upgrade](fmp_core::upgrade) across several versions, it is the plan for the next hop. [`Goal`] also uses the details of an observation.
+/// [upgrade](fmp_core::upgrade) across several versions, it is the plan for the next hop. [`Goal`] also uses the details of an observation,
+/// and returns the [verdict](fmp_plan::verdict) on the plan.
 ///
 /// # Errors
 /// The bundle lacks a program or an image that the cluster needs.
@@ -88,5 +89,7 @@ pub fn plan(spec: &Spec, lock: &Lock, observed: &Observed) -> Result<Plan, role:
 /// # Errors
 /// The bundle lacks a program or an image that the cluster needs.
 pub fn plan_with(spec: &Spec, lock: &Lock, observed: &Observed, unread: &Unread) -> Result<Plan, role::LowerError> {
-    Ok(Goal::new(spec, &Route::new(spec, lock)?, unread).plan(observed, &Details::default())?.plan)
+    let route = Route::new(spec, lock)?;
+    let goal = Goal::new(spec, &route, unread);
+    Ok(goal.draft(observed, &Details::default(), &goal.lower(observed))?.plan)
 }

@@ -1,6 +1,6 @@
 //! The questions that providers are asked about a cluster, and the observation that results.
 
-use std::{net::SocketAddrV4, sync::Arc};
+use std::{collections::BTreeSet, net::SocketAddrV4, sync::Arc};
 
 use fmp_core::{
     bundle::Lock,
@@ -12,9 +12,10 @@ use fmp_core::{
     upgrade::Route,
 };
 use fmp_exec::{
-    ExtraQuestions, Provider, Questions, ask,
+    Context, ExtraQuestions, Provider, Questions, ask,
     provider::{BackupQuestion, HealthQuestion, NameQuestion},
 };
+use fmp_plan::upgrade::{Goal, HopPlan};
 pub use fmp_providers::driver::{observe, observe_in_detail};
 
 /// The port of every DNS server.
@@ -47,7 +48,7 @@ pub fn questions(spec: &Spec, lock: &Lock) -> Result<Questions, role::LowerError
 /// Adds the questions about the requirement profile: ports, programs, kernel modules, sysctls, and settings of the host that can
 /// keep pods from working. A host needs a tenth of a
 /// second for the answers. That is too much for every plan, so these questions are asked only before the first change on a
-/// host.
+/// host, and before an upgrade.
 pub fn add_requirements(questions: &mut Questions, spec: &Spec) {
     questions.network_policies = !spec.network.mode.may_enforce_policies();
     for (name, node) in &spec.nodes {
@@ -57,7 +58,7 @@ pub fn add_requirements(questions: &mut Questions, spec: &Spec) {
             host.modules = wanted.modules;
             host.sysctls = wanted.sysctls;
             host.ports = wanted.ports.into_iter().flat_map(|ports| ports.0).collect();
-            host.health.get_or_insert_default();
+            host.health.get_or_insert_default().directories = data_directories(spec, node.role);
         }
     }
 }
@@ -87,6 +88,37 @@ async fn try_objects(providers: &[Arc<dyn Provider>], objects: &[Object], observ
     }
 }
 
+/// Observes a cluster, and asks about the requirements of its hosts if the verdict depends on them.
+pub(crate) async fn for_verdict(providers: &[Arc<dyn Provider>], goal: Goal<'_>, mut questions: Questions) -> Observation {
+    // Nearly every plan on a route begins a hop.
+    if goal.route.is_direct() {
+        let observed = observe_in_detail(providers, &Context::default(), &questions).await;
+        if questions.hosts.values().any(|host| host.health.is_some()) || goal.unchecked_hosts(&observed).is_empty() {
+            return observed;
+        }
+    }
+    add_requirements(&mut questions, goal.spec);
+    observe_in_detail(providers, &Context::default(), &questions).await
+}
+
+/// Makes the plan and its verdict, and adds the answers of the API that they need to the observation.
+pub(crate) async fn plan(
+    providers: &[Arc<dyn Provider>],
+    goal: Goal<'_>,
+    mut observed: Observation,
+) -> Result<(Observation, HopPlan), role::LowerError> {
+    add_dry_runs_on_route(providers, goal.spec, goal.route, &mut observed).await;
+    let draft = goal.draft(&observed, &observed.details, &goal.lower(&observed))?;
+    if goal.needs_risks(&observed, &draft) {
+        let upgrade_to = goal.is_before_hop(&observed, &draft).then_some(goal.spec.kubernetes);
+        for provider in providers {
+            observed.details.risks = provider.risks(upgrade_to).await.or(observed.details.risks);
+        }
+    }
+    let planned = goal.judge(draft, &observed, &observed.details, &goal.lower(&observed))?;
+    Ok((observed, planned))
+}
+
 /// The old name of [`add_health`].
 #[deprecated(note = "it is called `add_health` now")]
 pub fn add_ailments(questions: &mut Questions, spec: &Spec) {
@@ -97,21 +129,14 @@ pub fn add_ailments(questions: &mut Questions, spec: &Spec) {
 /// and DNS.
 pub fn add_health(questions: &mut Questions, spec: &Spec) {
     questions.besides = ExtraQuestions::Ailments;
-    let directories = &spec.profile.settings.directories;
     for (name, node) in &spec.nodes {
         let Some(host) = questions.hosts.get_mut(name) else { continue };
         if spec.settings >= SettingsVersion::V2 && node.role.is_of_kubernetes() {
             host.ask_for_text(paths::RENEWAL_NOTE);
         }
         let is_main = node.role == Role::Main;
-        let (containerd, etcd, kubelet) = (&*directories.containerd, &*directories.etcd, &*directories.kubelet);
-        let directories = match node.role {
-            Role::Main => vec![containerd, kubelet, etcd],
-            Role::Work => vec![containerd, kubelet],
-            Role::Images => vec![paths::IMAGE_STORAGE],
-        };
         host.health = Some(HealthQuestion {
-            directories: directories.into_iter().map(Into::into).collect(),
+            directories: data_directories(spec, node.role),
             etcd_metrics: is_main.then_some(paths::ETCD_METRICS),
             // Only nodes of Kubernetes can reach Services, and so the cluster's DNS.
             name: name_question(spec).filter(|_| node.role.is_of_kubernetes()),
@@ -123,6 +148,18 @@ pub fn add_health(questions: &mut Questions, spec: &Spec) {
                 .map(|backups| BackupQuestion { cluster: spec.name.clone(), directory: backups.directory.clone() }),
         });
     }
+}
+
+/// The directories that fill the disks of a host.
+fn data_directories(spec: &Spec, role: Role) -> BTreeSet<Arc<str>> {
+    let directories = &spec.profile.settings.directories;
+        let (containerd, etcd, kubelet) = (&*directories.containerd, &*directories.etcd, &*directories.kubelet);
+        let directories = match role {
+            Role::Main => vec![containerd, kubelet, etcd],
+            Role::Work => vec![containerd, kubelet],
+            Role::Images => vec![paths::IMAGE_STORAGE],
+        };
+    directories.into_iter().map(Into::into).collect()
 }
 
 /// The question for the name of the API's Service, which every cluster has. `None` if FMP does not install a DNS server.

@@ -32,7 +32,7 @@ pub async fn rehearse(cluster: &Cluster, seeds: Range<u64>) -> Result<Rehearsal>
     cluster.check_credentials()?;
     let observed = cluster.observe(QuestionSet::Workloads).await?;
     let case = Case::new(cluster.spec.clone(), Arc::new(cluster.lock.clone())).into_diagnostic()?;
-    let case = Arc::new(case.keeping(cluster.unread(&observed)?));
+    let case = Arc::new(case.keeping(cluster.unread_files()?.clone()).with_checkout(cluster.checkout(&observed)));
     let plan = case.plan(&observed).map_err(|cause| Error::no_plan(&cause))?;
     if plan.standing() != Standing::Steps {
         return Ok(Rehearsal { plan, report: None });

@@ -25,6 +25,7 @@ pub mod step;
 mod testing;
 pub mod updates;
 pub mod upgrade;
+pub mod verdict;
 
 use std::collections::BTreeMap;
 

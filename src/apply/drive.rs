@@ -27,10 +27,7 @@ use fmp_plan::{
 use fmp_providers::driver::{self, DriveError, Judge, lease::Lease};
 
 use super::{ApplyError, Approval, Event, Options, Report, interrupts::Interrupts, process};
-use crate::{
-    observe,
-    upgrade::{self, Obstacles},
-};
+use crate::observe;
 
 /// How often a cluster is checked before the next hop of an upgrade is refused, and the pause between two checks. Pods and Nodes need
 /// some time after the hop before.
@@ -65,6 +62,7 @@ pub(super) struct Driver<'a, 'o> {
     run: Run,
     planned: Option<(Observed, Plan)>,
     lease: Option<Lease>,
+    warned: BTreeSet<String>,
     /// How the last plan was carried out, or why it was not. Each round clears this before it takes the lease.
     last: Option<Result<driver::Report, DriveError>>,
 }
@@ -78,7 +76,7 @@ impl<'a, 'o> Driver<'a, 'o> {
     ) -> Self {
         let run = Run::new(process::record_of_this_process(), options.approval).on_route(target.route);
         let run = if options.waits_for_api { run } else { run.without_api_retries() };
-        Self { target, providers, interrupts, options, run, planned: None, lease: None, last: None }
+        Self { target, providers, interrupts, options, run, planned: None, lease: None, warned: BTreeSet::new(), last: None }
     }
 
     pub(super) async fn run(mut self, first: Option<(Observed, Plan)>) -> Result<Report, ApplyError> {
@@ -122,53 +120,57 @@ impl<'a, 'o> Driver<'a, 'o> {
         let mut checks_left = if self.options.waits_for_api { UPGRADE_CHECKS } else { 1 };
         loop {
             let (observed, planned) = self.plan(after_ms).await?;
-            let Some(obstacles) = self.obstacles(&observed, &planned).await else {
-                return Ok(self.accept_plan(observed.observed, planned.plan));
-            };
-            (checks_left, after_ms) = (checks_left - 1, UPGRADE_PAUSE_MS);
-            if checks_left == 0 {
-                if let Some(lease) = self.lease.take() {
-                    lease.release().await;
+            let HopPlan { plan, verdict, .. } = planned;
+            let is_first = self.planned.is_none();
+            // With the lease, the run replaces a plan that is out of date.
+            let is_approved = self.options.approval == Approval::EveryPlan || self.lease.is_some();
+            let may_run = is_first || is_approved && plan.standing() == Standing::Steps;
+            let refusal = match verdict.upgrade.filter(|obstacles| may_run && obstacles.stop_this_plan) {
+                _ if may_run && !verdict.unfit.is_empty() => ApplyError::Unfit(verdict.unfit),
+                Some(_) if checks_left > 1 && !is_first => {
+                    (checks_left, after_ms) = (checks_left - 1, UPGRADE_PAUSE_MS);
+                    continue;
                 }
-                return Err(ApplyError::Upgrade(obstacles));
+                Some(obstacles) => ApplyError::Upgrade(obstacles),
+                None => {
+                    if is_first {
+                        try_out_new_hosts(self.target.spec, self.providers, &observed, &plan).await?;
+                    }
+                    self.warn(verdict.warnings);
+                    return Ok(self.accept_plan(observed.observed, plan));
+                }
+            };
+            if let Some(lease) = self.lease.take() {
+                lease.release().await;
             }
+            return Err(refusal);
         }
     }
 
-    /// What would stop the upgrade that a plan begins, if this run may carry the plan out.
-    async fn obstacles(&mut self, observed: &Observation, planned: &HopPlan) -> Option<Obstacles> {
-        let may_run = self.options.approval == Approval::EveryPlan && planned.plan.standing() == Standing::Steps;
-        let cluster = self.options.cluster.filter(|_| may_run)?;
-        let found = upgrade::find_obstacles(cluster, observed, planned, &|_| {}).await;
-        let found = found.unwrap_or_else(|error| Some(Obstacles::unknown(cluster, &error)));
-        found.filter(|obstacles| obstacles.stop_this_plan)
+    /// Reports the warnings that no earlier plan of this loop had.
+    fn warn(&mut self, warnings: Vec<String>) {
+        for warning in warnings.into_iter().filter(|warning| self.warned.insert(warning.clone())) {
+            self.options.cluster.inspect(|cluster| cluster.note(&format!("warning: {warning}")));
+        }
     }
 
     async fn plan(&mut self, after_ms: u64) -> Result<(Observation, HopPlan), ApplyError> {
         let TargetState { spec, route, questions } = self.target;
         tokio::time::sleep(Duration::from_millis(after_ms)).await;
         let mut questions = questions.clone();
-        let is_first = self.planned.is_none();
-        if is_first {
+        if self.planned.is_none() {
             observe::add_requirements(&mut questions, spec);
         }
-        let mut observed = observe::observe_in_detail(self.providers, &Context::default(), &questions).await;
-        self.run.leave_out_stuck_hosts(&mut observed.observed);
-        let unfit = if is_first { super::unfit(spec, &observed) } else { Vec::new() };
-        if !unfit.is_empty() {
-            return Err(ApplyError::Unfit(unfit));
-        }
-        observe::add_dry_runs_on_route(self.providers, spec, route, &mut observed).await;
         let unread = self.options.unread.clone();
+        let mut observed = observe::for_verdict(self.providers, Goal::new(spec, route, &unread), questions).await;
+        self.run.leave_out_stuck_hosts(&mut observed.observed);
         let unread = match (self.options.newer_files)(&observed) {
             Some(until) => unread.until_newer(until),
             None => unread,
         };
-        let planned = Goal::new(spec, route, &unread).plan(&observed, &observed.details).map_err(ApplyError::Plan)?;
-        if is_first {
-            try_out_new_hosts(self.target.spec, self.providers, &observed, &planned.plan).await?;
-        }
-        Ok((observed, planned))
+        let checkout = self.options.cluster.map(|cluster| cluster.checkout(&observed)).unwrap_or_default();
+        let goal = Goal::new(spec, route, &unread).with_checkout(checkout);
+        observe::plan(self.providers, goal, observed).await.map_err(ApplyError::Plan)
     }
 
     async fn take_lease(&mut self, lease: LeaseClient) -> Result<Vec<RunCommand>, ApplyError> {

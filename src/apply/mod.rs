@@ -12,15 +12,15 @@ mod process;
 mod record;
 mod saved;
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
 use drive::{Driver, TargetState};
 pub use error::ApplyError;
 use fmp_core::{
-    Finding, Severity,
+    Finding,
     bundle::Lock,
     check::{self, TrialResults, Trials},
-    observed::{Fact, Observed},
+    observed::Observed,
     spec::Spec,
     upgrade::Route,
 };
@@ -33,6 +33,7 @@ use fmp_exec::{
     },
     run,
 };
+pub use fmp_plan::verdict::unfit;
 use fmp_plan::{Plan, Standing};
 use fmp_providers::driver::{self, lease::Lease};
 use interrupts::Interrupts;
@@ -82,25 +83,6 @@ impl Report {
     pub fn is_in_sync(&self) -> bool {
         self.end == RunEnd::Planned(Standing::InSync)
     }
-}
-
-/// The requirements that new hosts do not meet, alone or together with other hosts. A host is new until FMP has changed it.
-/// Later, an unmet requirement does not prevent a run.
-pub fn unfit(spec: &Spec, observed: &Observed) -> Vec<Finding> {
-    let hosts = spec.nodes.keys().filter_map(|name| Some((name, observed.host(name)?)));
-    let (new, old): (BTreeMap<_, _>, BTreeMap<_, _>) = hosts.partition(|(_, host)| host.cluster_id == Fact::Absent);
-    // Problems that the hosts of the running cluster have among themselves do not concern new hosts.
-    let facts = old.iter().map(|(name, host)| (*name, &host.facts)).collect();
-    let known = if new.is_empty() || old.is_empty() { Vec::new() } else { check::cluster(spec, &facts) };
-    // Machines that FMP creates don't exist yet.
-    let is_absent = |name: &str| matches!(observed.hosts.get(name), Some(Fact::Absent));
-    let is_new_cluster = spec.nodes.keys().all(|name| is_absent(name.as_str()));
-    let concerns_new_host = |finding: &Finding| match finding.subject.as_str() {
-        check::CLUSTER => (!new.is_empty() || is_new_cluster) && !known.contains(finding),
-        node => is_absent(node) || new.keys().any(|name| name.as_str() == node),
-    };
-    let findings = check::all(spec, observed).into_iter();
-    findings.filter(|finding| finding.severity == Severity::Error && concerns_new_host(finding)).collect()
 }
 
 /// The problems that only a trial on new hosts shows: connections that a firewall blocks, and security software that does not

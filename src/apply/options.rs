@@ -58,7 +58,7 @@ pub struct Options<'a> {
     pub waits_for_api: bool,
     /// The function that is called for every event.
     pub events: Box<dyn FnMut(&Event<'_>) + Send + 'a>,
-    /// The cluster that is checked before each plan that begins an upgrade or one of its hops.
+    /// The cluster whose checkout is compared before each plan, and that gets the warnings.
     pub(super) cluster: Option<&'a Cluster>,
 }
 

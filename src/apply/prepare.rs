@@ -9,9 +9,8 @@ use fmp_plan::{Plan, Standing, lint, upgrade::HopPlan};
 use super::{ApplyError, Approval, Event, Options, Report, RunEnd, record, saved::plan_to_carry_out};
 use crate::{
     Cluster, Connections, Result,
-    cluster::checkout,
     observe::QuestionSet,
-    upgrade::{self, Obstacles},
+    upgrade::Obstacles,
 };
 
 /// Why a plan is not carried out. Nothing was changed.
@@ -75,32 +74,25 @@ pub async fn prepare(cluster: &Cluster, saved: Option<Plan>) -> Result<Result<Pr
         return Ok(Err(refusal));
     }
     cluster.check_credentials()?;
-    let observed = cluster.observe(QuestionSet::Requirements).await?;
-    let unfit = super::unfit(&cluster.spec, &observed);
-    if !unfit.is_empty() {
-        return Ok(Err(Refusal::Unfit(unfit)));
+    let (observed, mut planned) = cluster.observe_and_plan(QuestionSet::Requirements).await?;
+    if !planned.verdict.unfit.is_empty() {
+        return Ok(Err(Refusal::Unfit(planned.verdict.unfit)));
     }
     for (node, command) in still_running(&observed) {
         cluster.note(&format!("waiting for {command} on {node}, which another run of fmp started"));
     }
-    let mut only_this_plan = saved.is_some();
-    let mut planned = cluster.plan_hop(&observed)?;
+    let only_this_plan = saved.is_some() || planned.verdict.upgrade.is_some();
     if let Some(saved) = saved {
         planned.plan = match plan_to_carry_out(cluster, saved, planned.plan, &observed) {
             Ok(plan) => plan,
             Err(reasons) => return Ok(Err(Refusal::OutOfDate(reasons))),
         };
     }
-    if planned.plan.standing() == Standing::Steps
-        && let Some(obstacles) = upgrade::obstacles(cluster, &observed, &planned).await?
-    {
-        if obstacles.stop_this_plan {
-            return Ok(Err(Refusal::Upgrade(obstacles)));
-        }
-        cluster.note(&obstacles.to_string());
-        only_this_plan = true;
+    if let Some(obstacles) = planned.verdict.upgrade.take_if(|obstacles| obstacles.stop_this_plan) {
+        planned.verdict.warnings.iter().for_each(|warning| cluster.note(warning));
+        return Ok(Err(Refusal::Upgrade(obstacles)));
     }
-    let (connections, unread) = (cluster.connections()?, cluster.unread_files()?);
+    let (connections, unread) = (cluster.connections()?, cluster.unread_files()?.clone());
     Ok(Ok(Prepared { cluster, connections, observed, planned, unread, only_this_plan }))
 }
 
@@ -110,7 +102,7 @@ impl Prepared<'_> {
         &self.planned.plan
     }
 
-    /// The same plan with its place on the route of an upgrade.
+    /// The same plan with its verdict, and its place on the route of an upgrade.
     pub const fn hop(&self) -> &HopPlan {
         &self.planned
     }
@@ -138,7 +130,7 @@ impl Prepared<'_> {
             first: Some((observed.observed, plan)),
             approval: if only_this_plan { Approval::FirstPlan } else { options.approval },
             unread,
-            newer_files: Box::new(|observed| checkout::lacks_applied_commit(cluster.folder(), observed)),
+            newer_files: Box::new(|_| None),
             // A simulated cluster does not change while the program waits.
             waits_for_api: options.waits_for_api && connections.world.is_none(),
             events: Box::new(|event| {

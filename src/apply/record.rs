@@ -14,7 +14,7 @@ use miette::{IntoDiagnostic as _, miette};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{Report, RunEnd, lease_of};
-use crate::{Cluster, cluster::checkout, history, redact::redact};
+use crate::{Cluster, history, redact::redact};
 
 /// Updates the record after a run, if all steps of its last plan are done. A run that did nothing because its plan had to wait
 /// has applied no file.
@@ -33,7 +33,7 @@ pub(super) async fn in_sync(cluster: &Cluster, observed: Observed) {
         record.text == AppliedFile::text_to_record(&redact(&cluster.text))
             && digest == Some(cluster.spec.digest.to_string().as_str())
     });
-    if recorded.is_none() || checkout::lacks_applied_commit(cluster.folder(), &observed).is_some() {
+    if recorded.is_none() || cluster.has_other_history(&observed) {
         update(cluster, observed, Standing::InSync).await;
     }
 }
@@ -55,7 +55,7 @@ async fn try_update(cluster: &Cluster, mut observed: Observed, standing: Standin
     if lease.record().epoch != observed.newest_epoch() + 1 {
         observed = history::observe(cluster).await?;
     }
-    let commit = checkout::commit_to_record(cluster.folder(), &observed, standing);
+    let commit = cluster.commit_to_record(&observed, standing);
     let written = write(cluster, &lease, &observed, commit.as_deref()).await;
     lease.release().await;
     written

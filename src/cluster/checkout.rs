@@ -1,7 +1,7 @@
 //! The git checkout with `cluster.toml` and its manifests.
 //!
-//! The cluster records which commit was applied last. A checkout without this commit lacks the changes of another person, so nothing
-//! is deleted because of it.
+//! The cluster records which commit was applied last. This module asks git whether the checkout has the changes of that commit. The
+//! planner decides what follows from the answer.
 
 use std::{
     path::Path,
@@ -9,40 +9,75 @@ use std::{
 };
 
 use fmp_core::{
-    applied::{AppliedFile, time_in_words},
-    observed::Observed,
+    applied::AppliedFile,
+    observed::{Fact, Observed},
+    paths::APPLIED,
 };
-use fmp_plan::Standing;
+use fmp_plan::{Standing, verdict::Checkout};
 
-/// How many digits of a commit people are shown.
-const SHORT: usize = 10;
+use super::Cluster;
 
-/// The commit that the cluster records after a run from this checkout. Some deletions may still wait for the commit that is recorded
-/// now. So it stays until a checkout has it, or is in sync with the cluster.
-pub(crate) fn commit_to_record(folder: &Path, observed: &Observed, standing: Standing) -> Option<String> {
-    let is_current = standing == Standing::InSync || lacks_applied_commit(folder, observed).is_none();
-    let own = is_current.then(|| git(folder, &["rev-parse", "--verify", "HEAD"])).flatten();
-    own.or_else(|| AppliedFile::commit(observed))
+impl Cluster {
+    /// Whether the cluster's files have the commit that was applied last.
+    pub(crate) fn checkout(&self, observed: &Observed) -> Checkout {
+        let record = observed.api.known().and_then(|api| api.objects.get(APPLIED));
+        match AppliedFile::commit(observed) {
+            Some(applied) if applied.bytes().all(|byte| byte.is_ascii_hexdigit()) => compare(self.folder(), &applied),
+            _ if matches!(record, Some(Fact::Unknown(_))) => Checkout::Unknown,
+            _ => Checkout::Current,
+        }
+    }
+
+    /// The commit that the cluster records after a run from this checkout. Changes may still wait for the commit that is recorded
+    /// now. So it stays until a checkout has it, supersedes it, or is in sync with the cluster.
+    pub(crate) fn commit_to_record(&self, observed: &Observed, standing: Standing) -> Option<String> {
+        let is_current = standing == Standing::InSync || self.checkout(observed).unless_superseded(&self.spec, observed) == Checkout::Current;
+        let own = is_current.then(|| git(self.folder(), &["rev-parse", "--verify", "HEAD"])).flatten();
+        own.or_else(|| AppliedFile::commit(observed))
+    }
+
+    /// Whether the recorded commit is missing in the history of this checkout, so that other clones of it would count as old.
+    pub(crate) fn has_other_history(&self, observed: &Observed) -> bool {
+        AppliedFile::commit(observed).is_some_and(|applied| {
+            git(self.folder(), &["rev-parse", "--verify", "HEAD"]).is_some() && !is_ancestor(self.folder(), &applied, "HEAD")
+        })
+    }
 }
 
-/// What a person has to do first if the checkout lacks the commit that was applied last. `None` without git, or if nothing is
-/// known about this commit.
-pub(crate) fn lacks_applied_commit(folder: &Path, observed: &Observed) -> Option<String> {
-    let applied = AppliedFile::commit(observed).filter(|commit| commit.bytes().all(|byte| byte.is_ascii_hexdigit()))?;
-    // The history of a shallow clone ends too early to tell.
-    if git(folder, &["rev-parse", "--is-shallow-repository"])? != "false" {
-        return None;
+fn compare(folder: &Path, applied: &str) -> Checkout {
+    if is_ancestor(folder, applied, "HEAD") {
+        return Checkout::Current;
     }
-    if git(folder, &["merge-base", "--is-ancestor", &applied, "HEAD"]).is_some() {
-        return None;
+    if is_ancestor(folder, "HEAD", applied) {
+        return Checkout::Old;
     }
-    let by = AppliedFile::read(observed).and_then(|record| record.history.into_iter().next());
-    let by = by.map(|last| format!(", which {}@{} applied on {}", last.user, last.host, time_in_words(&last.time)));
-    let short = applied.get(..SHORT).unwrap_or(&applied);
-    Some(format!(
-        "this checkout has commit {short}{}: get it with `git pull`; to go back, revert it with `git revert`",
-        by.unwrap_or_default()
-    ))
+    let prints = |args: &[&str], wanted: &str| git(folder, args).is_some_and(|text| text.lines().any(|line| line == wanted));
+    // The oldest commits of a shallow clone still name their parents.
+    let is_parent = || prints(&["log", "--max-parents=0", "--format=raw", "--no-color"], &format!("parent {applied}"));
+    // A squash keeps the files. After an amend or a rebase, the branch remembers that it had the commit.
+    let is_squashed = || {
+        let tree = git(folder, &["rev-parse", "--verify", &format!("{applied}^{{tree}}")]);
+        tree.is_some_and(|tree| prints(&["log", "--format=%T", &format!("{applied}..HEAD")], &tree))
+    };
+    let is_rewritten = || {
+        let branch = git(folder, &["symbolic-ref", "HEAD"]);
+        let moves = branch.and_then(|branch| git(folder, &["log", "--walk-reflogs", "--format=%H %gs", &branch])).unwrap_or_default();
+        // A reset to another commit may have dropped it.
+        let mut moves = moves.lines().filter_map(|line| line.split_once(' '));
+        let found = moves.find(|(commit, how)| *commit == applied || how.starts_with("reset:") || how.starts_with("branch:"));
+        found.is_some_and(|(commit, _)| commit == applied)
+    };
+    if is_parent() || is_squashed() || is_rewritten() {
+        Checkout::Current
+    } else if prints(&["rev-parse", "--is-shallow-repository"], "false") {
+        Checkout::Old
+    } else {
+        Checkout::Unknown
+    }
+}
+
+fn is_ancestor(folder: &Path, earlier: &str, later: &str) -> bool {
+    git(folder, &["merge-base", "--is-ancestor", "--", earlier, later]).is_some()
 }
 
 /// What git prints. `None` if it fails or is not installed.

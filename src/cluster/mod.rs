@@ -1,6 +1,6 @@
 //! A cluster as its files describe it, with connections to its hosts. Most functions of this library take a [`Cluster`].
 
-pub(crate) mod checkout;
+mod checkout;
 mod connections;
 mod files;
 pub(crate) mod manifests;
@@ -22,7 +22,7 @@ use fmp_core::{
     bundle::Lock,
     credentials::Credentials,
     manifest::{Unread, sops::SecretValues},
-    observed::{Observation, Observed},
+    observed::Observation,
     role::LowerError,
     spec::{Environment, Spec},
     upgrade::{Hop, Route},
@@ -160,6 +160,25 @@ impl Cluster {
     /// The bundle lacks a program or an image that the cluster needs, or the SSH settings of a node can't be used.
     pub async fn observe(&self, set: QuestionSet) -> Result<Observation> {
         let providers = &self.connections()?.providers;
+        let mut observed = observe::observe_in_detail(providers, &Context::default(), &self.questions_of(set)?).await;
+        observe::add_dry_runs_on_route(providers, &self.spec, self.route()?, &mut observed).await;
+        Ok(observed)
+    }
+
+    /// Observes the cluster and makes its plan, as `fmp plan` does. Hosts are also asked for all that the verdict needs, so
+    /// [`plan_hop`](Self::plan_hop) gives the same result for the returned observation.
+    ///
+    /// # Errors
+    /// Fails like [`observe`](Self::observe) and [`plan`](Self::plan).
+    pub async fn observe_and_plan(&self, set: QuestionSet) -> Result<(Observation, HopPlan)> {
+        let (providers, questions) = (&self.connections()?.providers, self.questions_of(set)?);
+        let goal = self.goal()?;
+        let observed = observe::for_verdict(providers, goal, questions).await;
+        let planned = observe::plan(providers, goal.with_checkout(self.checkout(&observed)), observed).await;
+        planned.map_err(|cause| Error::no_plan(&cause))
+    }
+
+    fn questions_of(&self, set: QuestionSet) -> Result<Questions> {
         let mut questions = self.questions()?;
         match set {
             QuestionSet::Plan => {}
@@ -171,13 +190,11 @@ impl Cluster {
                 observe::add_health(&mut questions, &self.spec);
             }
         }
-        let mut observed = observe::observe_in_detail(providers, &Context::default(), &questions).await;
-        observe::add_dry_runs_on_route(providers, &self.spec, self.route()?, &mut observed).await;
-        Ok(observed)
+        Ok(questions)
     }
 
-    /// Makes the plan for an observation. It deletes no object whose manifest may be in an unread file, or in a git commit that was
-    /// applied and is missing in this checkout.
+    /// Makes the plan for an observation. It deletes no object whose manifest may be in an unread file. In a git checkout
+    /// that lacks the commit which was applied last, every change waits.
     ///
     /// # Errors
     /// The bundle lacks a program or an image that the cluster needs, or the cluster was opened without its manifests.
@@ -185,12 +202,12 @@ impl Cluster {
         Ok(self.plan_hop(observed)?.plan)
     }
 
-    /// Like [`plan`](Self::plan), and also says to which hop of an [upgrade](crate::upgrade) the plan belongs.
+    /// Like [`plan`](Self::plan), with the verdict on the plan and its hop of an [upgrade](crate::upgrade).
     ///
     /// # Errors
     /// Fails like [`plan`](Self::plan).
     pub fn plan_hop(&self, observed: &Observation) -> Result<HopPlan> {
-        let planned = Goal::new(&self.spec, self.route()?, &self.unread(observed)?).plan(observed, &observed.details);
+        let planned = self.goal()?.with_checkout(self.checkout(observed)).plan(observed, &observed.details);
         planned.map_err(|cause| Error::no_plan(&cause))
     }
 
@@ -256,21 +273,17 @@ impl Cluster {
     }
 
     /// Files in folders of manifests that could not be read.
-    pub(crate) fn unread_files(&self) -> Result<Unread> {
+    pub(crate) fn unread_files(&self) -> Result<&Unread> {
         let help = "open it with `Cluster::open`";
         let missing = || {
             miette!(help = help, "the cluster was opened without its manifests, so a plan would delete their objects")
         };
-        Ok(self.unread.clone().ok_or_else(missing)?)
+        Ok(self.unread.as_ref().ok_or_else(missing)?)
     }
 
-    /// Everything that may define objects which the plan would otherwise delete.
-    pub(crate) fn unread(&self, observed: &Observed) -> Result<Unread> {
-        let unread = self.unread_files()?;
-        Ok(match checkout::lacks_applied_commit(self.folder(), observed) {
-            Some(until) => unread.until_newer(until),
-            None => unread,
-        })
+    /// The inputs of plans that do not depend on an observation.
+    pub(crate) fn goal(&self) -> Result<Goal<'_>> {
+        Ok(Goal::new(&self.spec, self.route()?, self.unread_files()?))
     }
 
     /// The folder of `cluster.toml`.

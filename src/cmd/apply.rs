@@ -40,6 +40,7 @@ pub(crate) async fn run(cluster: &Cluster, args: &ApplyArgs) -> miette::Result<E
         }
         Standing::Blocked => {
             print_for_people(args, &super::plan::text(plan));
+            super::plan::print_verdict(&prepared.hop().verdict);
             return Ok(Exit::Blocked);
         }
         Standing::Steps => {}
@@ -55,6 +56,7 @@ pub(crate) async fn run(cluster: &Cluster, args: &ApplyArgs) -> miette::Result<E
     }
     // After the plan, because a long plan would push the findings off the screen.
     super::plan::note_findings(cluster, observed);
+    super::plan::print_verdict(&prepared.hop().verdict);
     if !args.yes && !ask_for_confirmation(plan)? {
         output::print_note("not confirmed: nothing was changed");
         return Ok(Exit::Error);

@@ -45,7 +45,7 @@ pub(crate) async fn run(cli: Cli) -> miette::Result<Exit> {
         Command::Apply(args) => Box::pin(apply::run(&cluster()?, &args)).await,
         Command::Show(args) => show::run(&args),
         Command::Observe(args) => {
-            output::print_json(&cluster()?.observe(question_set(args.deep)).await?)?;
+            output::print_json(&cluster()?.observe_and_plan(question_set(args.deep)).await?.0)?;
             Ok(Exit::Success)
         }
         Command::Status(args) => status::run(machines, &args).await,

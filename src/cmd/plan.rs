@@ -14,6 +14,7 @@ use fmp_plan::{
     Plan, Standing,
     plan::FORMATS,
     render::{self, TextContext},
+    verdict::Verdict,
 };
 
 use super::{
@@ -24,13 +25,14 @@ use super::{
 
 /// `fmp plan`.
 pub(crate) async fn run(cluster: &Cluster, args: &PlanArgs) -> miette::Result<Exit> {
-    let observed = if let Some(path) = &args.observed {
-        plans::read_observation(path)?
+    let (observed, mut planned) = if let Some(path) = &args.observed {
+        let observed = plans::read_observation(path)?;
+        let planned = cluster.plan_hop(&observed)?;
+        (observed, planned)
     } else {
         cluster.check_credentials()?;
-        cluster.observe(super::question_set(args.deep)).await?
+        cluster.observe_and_plan(super::question_set(args.deep)).await?
     };
-    let mut planned = cluster.plan_hop(&observed)?;
     planned.plan.format = args.format_version.unwrap_or(planned.plan.format);
     let plan = &planned.plan;
     if let Some(path) = &args.out {
@@ -40,12 +42,13 @@ pub(crate) async fn run(cluster: &Cluster, args: &PlanArgs) -> miette::Result<Ex
         let difference = plans::compare_with_file(cluster, &observed, plan, path)?;
         let exit = if difference.is_some() { Exit::Changes } else { Exit::Success };
         output::print(&difference.unwrap_or_else(|| format!("{} is up to date\n", path.display())));
-        return Ok(exit);
+        print_verdict(&planned.verdict);
+        return Ok(if planned.verdict.refuses() { Exit::Blocked } else { exit });
     }
     if args.format == Format::Text && args.format_version.is_some_and(|version| version != *FORMATS.end()) {
         output::pager::print(&render::text(plan));
     } else if args.format == Format::Markdown {
-        output::print(&plans::markdown(cluster, &observed, plan));
+        output::print(&plans::review(cluster, &observed, &planned));
     } else {
         print(plan, args.format, || plans::context(cluster, &observed, plan))?;
     }
@@ -59,15 +62,13 @@ pub(crate) async fn run(cluster: &Cluster, args: &PlanArgs) -> miette::Result<Ex
     if let Some(itinerary) = fmp::upgrade::itinerary(cluster, &planned)? {
         output::print_note(&itinerary.to_string());
     }
-    if args.observed.is_none()
-        && let Some(obstacles) = fmp::upgrade::obstacles(cluster, &observed, &planned).await?
-    {
-        output::print_note(&obstacles.to_string());
-        if obstacles.stop_this_plan {
-            return Ok(Exit::Blocked);
-        }
-    }
-    Ok(if args.exit_zero && plan.standing() == Standing::Steps { Exit::Success } else { plan.standing().into() })
+    print_verdict(&planned.verdict);
+    Ok(if args.exit_zero && planned.standing() == Standing::Steps { Exit::Success } else { planned.standing().into() })
+}
+
+/// Prints a verdict to standard error, so that it does not become part of a committed text.
+pub(crate) fn print_verdict(verdict: &Verdict) {
+    verdict.to_string().lines().for_each(output::print_note);
 }
 
 /// Notes what `fmp check` finds about the whole cluster, such as volumes that nothing creates. The plan itself succeeds without it, and

@@ -11,13 +11,11 @@ use fmp_core::{
     Severity,
     observed::{Fact, Observation},
 };
-pub use fmp_plan::doctor::{Fix, Kind, Problem};
-use fmp_plan::{Plan, StepId, doctor::diagnose_in_detail};
+pub use fmp_plan::doctor::{Kind, Problem};
+use fmp_plan::{Plan, doctor::diagnose_in_detail};
 
 use crate::{Cluster, Result, observe::QuestionSet};
 
-/// How many steps of a fix are named. The plan shows all of them.
-const MAX_NAMED_STEPS: usize = 3;
 
 /// The result of [`doctor`]. Its text has a paragraph for each problem.
 #[derive(Debug, Clone)]
@@ -68,24 +66,9 @@ impl fmt::Display for Diagnosis {
             };
             writeln!(f, "{subject}: {word}: {}: {what}", kind.as_str())?;
             evidence.iter().try_for_each(|line| writeln!(f, "  seen: {line}"))?;
-            writeln!(f, "  likely cause: {cause}\n  fix: {}", text_of_fix(fix))?;
+            writeln!(f, "  likely cause: {cause}\n  fix: {}", fix)?;
         }
         writeln!(f, "{} errors, {} warnings", self.errors(), self.problems.len() - self.errors())
     }
 }
 
-pub(crate) fn text_of_fix(fix: &Fix) -> String {
-    match fix {
-        Fix::Apply(steps) => {
-            let named: Vec<&str> = steps.iter().take(MAX_NAMED_STEPS).map(StepId::as_str).collect();
-            let more = steps.len().saturating_sub(MAX_NAMED_STEPS);
-            let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-            format!("`fmp apply` fixes it: {}{more}", named.join(", "))
-        }
-        Fix::Waits(until) if until.ends_with("it is switched off") => {
-            "the host is off; switch it on, then run `fmp apply`".to_owned()
-        }
-        Fix::Waits(until) => format!("`fmp apply` fixes it as soon as {until}"),
-        Fix::Hand(what) => what.clone(),
-    }
-}

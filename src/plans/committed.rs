@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use fmp_core::observed::Observation;
-use fmp_plan::{Plan, plan::FORMAT, render};
+use fmp_core::{applied::AppliedFile, observed::Observation};
+use fmp_plan::{Plan, plan::FORMAT, render, verdict::Checkout};
 
 use crate::{Cluster, Error, Result, cluster::text::read};
 
@@ -36,6 +36,15 @@ pub fn compare_with_file(
         || format == FORMAT && is_committed(&text_of_earlier_versions(cluster, observed, &before)?)
     {
         return Ok(None);
+    }
+    // The text belongs to the files, whatever git knows about their history here or knew where the text was made.
+    let own = cluster.checkout(observed);
+    let has_history = |checkout: &Checkout| *checkout != own && AppliedFile::commit(observed).is_some();
+    for checkout in [Checkout::Current, Checkout::Unknown, Checkout::Old].into_iter().filter(has_history) {
+        let planned = cluster.goal()?.with_checkout(checkout).plan(observed, &observed.details);
+        if planned.is_ok_and(|planned| is_committed(&render::text_in(&planned.plan, format))) {
+            return Ok(None);
+        }
     }
     let difference = similar::TextDiff::from_lines(&committed, &now);
     Ok(Some(difference.unified_diff().header(&path.display().to_string(), "the plan now").to_string()))

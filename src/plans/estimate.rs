@@ -25,7 +25,8 @@ pub(super) fn times(cluster: &Cluster, observed: &Observed, plan: &Plan) -> Opti
         return None;
     }
     let case =
-        Case::new(cluster.spec.clone(), Arc::new(cluster.lock.clone())).ok()?.keeping(cluster.unread(observed).ok()?);
+        Case::new(cluster.spec.clone(), Arc::new(cluster.lock.clone())).ok()?;
+    let case = case.keeping(cluster.unread_files().ok()?.clone()).with_checkout(cluster.checkout(observed));
     let (observed, steps) = (observed.clone(), plan.steps.clone());
     let (sender, receiver) = mpsc::channel();
     thread::spawn(move || {

@@ -10,6 +10,8 @@ use fmp_core::observed::Observation;
 use fmp_plan::{
     Plan, codec,
     render::{self, TextContext, Timeline},
+    upgrade::HopPlan,
+    verdict::Verdict,
 };
 use fmp_providers::hosts::error_with_causes;
 use miette::{IntoDiagnostic as _, WrapErr as _};
@@ -62,10 +64,20 @@ pub fn context(cluster: &Cluster, observed: &Observation, plan: &Plan) -> TextCo
     context_with_timeline(cluster, observed, plan).0
 }
 
-/// The plan as Markdown for a pull request, with its [`context`] and a chart of what runs when.
+/// The plan as Markdown for a pull request, with its verdict, its [`context`] and a chart of what runs when.
+pub fn review(cluster: &Cluster, observed: &Observation, planned: &HopPlan) -> String {
+    markdown_with_verdict(cluster, observed, &planned.plan, &planned.verdict)
+}
+
+/// Like [`review`], for a plan without its verdict. The verdict is made again.
 pub fn markdown(cluster: &Cluster, observed: &Observation, plan: &Plan) -> String {
+    let verdict = cluster.plan_hop(observed).map(|planned| planned.verdict).unwrap_or_default();
+    markdown_with_verdict(cluster, observed, plan, &verdict)
+}
+
+fn markdown_with_verdict(cluster: &Cluster, observed: &Observation, plan: &Plan, verdict: &Verdict) -> String {
     let (context, timeline) = context_with_timeline(cluster, observed, plan);
-    render::markdown_with_timeline(plan, &context, &timeline)
+    render::markdown_with_verdict(plan, verdict, &context, &timeline)
 }
 
 fn context_with_timeline(cluster: &Cluster, observed: &Observation, plan: &Plan) -> (TextContext, Timeline) {

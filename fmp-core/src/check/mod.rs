@@ -48,6 +48,10 @@ use crate::{
 /// The names of the checks that depend only on `cluster.toml` and its manifests. They hold for a running cluster, too.
 pub const OF_SETTINGS: [&str; 3] = ["ingress", "settings", "volumes"];
 
+/// The names of the checks that need the answers to [`questions`]. Without these answers they find everything missing.
+#[doc(hidden)]
+pub const OF_ANSWERS: [&str; 5] = ["entrance", "module", "program", share::CHECK, "sysctl"];
+
 /// The subject of findings that are about several hosts.
 pub const CLUSTER: &str = "cluster";
 

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::Deref};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Api, DryRun, Etcd, Fact, Host, Machine, Observed};
+use super::{Api, DryRun, Etcd, Fact, Host, Machine, Observed, UpgradeRisks};
 use crate::NodeName;
 
 /// Everything that FMP found out about a cluster at one moment. It dereferences to its [`Observed`], and every `Observed` converts
@@ -42,6 +42,9 @@ pub struct Details {
     /// Whether the server of the shared file system answers, on each node that has mounted it and was asked for its health.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub share_answers: BTreeMap<NodeName, bool>,
+    /// What applications put in the way of drains. FMP asks for it if a plan drains a node or begins an upgrade.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub risks: Option<Fact<UpgradeRisks>>,
 }
 
 impl Details {
@@ -52,12 +55,13 @@ impl Details {
     /// Merges the details of two providers. A fact about which they disagree becomes unknown.
     #[must_use]
     pub fn merged(self, other: Self) -> Self {
-        let Self { etcd_versions, dry_runs, enforces_policies, share_answers } = self;
+        let Self { etcd_versions, dry_runs, enforces_policies, share_answers, risks } = self;
         Self {
             etcd_versions: without_conflicts(etcd_versions, other.etcd_versions),
             dry_runs: without_conflicts(dry_runs, other.dry_runs),
             enforces_policies: without_conflicts(enforces_policies, other.enforces_policies),
             share_answers: without_conflicts(share_answers, other.share_answers),
+            risks: if risks == other.risks { risks } else { risks.xor(other.risks) },
         }
     }
 }

@@ -64,6 +64,14 @@ const CONSENTS: &[Word] = &[
         word: "replace KIND/NAMESPACE/NAME",
         about: "an API object is deleted and created again, because the API can't change one of its fields",
     },
+    Word {
+        word: "supersede COMMIT",
+        about: "this checkout is applied although it lacks the git commit that was applied last, whose changes may be undone",
+    },
+    Word {
+        word: "try-budget NAMESPACE/NAME",
+        about: "an upgrade begins although this disruption budget allows no eviction now; drains still respect the budget",
+    },
 ];
 
 /// Reports unknown consents, and consents whose subject does not exist. `nodes` are the names of all nodes in the file.
@@ -92,6 +100,16 @@ fn problem(consent: &Spanned<String>, nodes: &[&str]) -> Option<Problem> {
             let is_key = subject.split('/').count() == 3 && !subject.split('/').any(str::is_empty);
             let help = "write `lose-value NAMESPACE/SECRET/KEY`, as the plan shows it".to_owned();
             if is_key { None } else { bad(format!("`{text}` names no key of a Secret"), None, help) }
+        }
+        "supersede" => {
+            let is_commit = subject.len() >= 7 && subject.bytes().all(|byte| byte.is_ascii_hexdigit());
+            let help = "write `supersede COMMIT`, with the commit in the plan: `supersede 0123456789`".to_owned();
+            if is_commit { None } else { bad(format!("`{text}` names no commit"), None, help) }
+        }
+        "try-budget" => {
+            let is_budget = subject.split('/').map(str::is_empty).eq([false, false]);
+            let help = "write `try-budget NAMESPACE/NAME`, as the plan shows it: `try-budget shop/db`".to_owned();
+            if is_budget { None } else { bad(format!("`{text}` names no disruption budget"), None, help) }
         }
         "change" => {
             let known = || consents_to_changes().into_iter().filter(|known| known.starts_with("change "));

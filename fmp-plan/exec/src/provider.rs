@@ -12,9 +12,9 @@ use std::{
 
 use async_trait::async_trait;
 use fmp_core::{
-    Digest, NodeName,
+    Digest, KubeVersion, NodeName,
     check::{TrialResults, Trials},
-    observed::{DryRun, Fact, Machine, Observation, Observed},
+    observed::{DryRun, Fact, Machine, Observation, Observed, UpgradeRisks},
     paths::{ENCRYPTION_KEYS, start_record, unit::APISERVER},
     resource::{Check, Filesystem, Holding, KeyKind, Object, VirtualMachine},
 };
@@ -62,6 +62,12 @@ pub trait Provider: Send + Sync {
     /// objects. By default nothing is tried.
     fn dry_run<'a>(&'a self, _main: &'a NodeName, _objects: &'a [Object]) -> Task<'a, BTreeMap<String, DryRun>> {
         Box::pin(async { BTreeMap::new() })
+    }
+
+    /// Asks the API what would stop the drain of a node, or an upgrade to this version. Changes nothing. The default is `None`,
+    /// which means that this provider can't ask.
+    fn risks(&self, _upgrade_to: Option<KubeVersion>) -> Task<'_, Option<Fact<UpgradeRisks>>> {
+        Box::pin(async { None })
     }
 
     /// Checks that the host is in the state that the step expects, and makes the change, both in one command.

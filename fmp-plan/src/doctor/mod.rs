@@ -28,6 +28,8 @@ mod versions;
 mod waiting;
 mod zombies;
 
+use std::fmt;
+
 use fmp_core::{
     Finding, NodeName, Severity, check,
     observed::{Details, Observation, Observed, UnitSeen},
@@ -39,6 +41,9 @@ use crate::{Plan, Step, StepId};
 
 /// How many items a list names. The remaining items are only counted.
 const MAX_LISTED_ITEMS: usize = 5;
+
+/// How many steps of a fix are named. The plan shows all of them.
+const MAX_NAMED_STEPS: usize = 3;
 
 /// The kind of a problem. Programs can rely on its word, which does not change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -209,6 +214,22 @@ pub enum Fix {
     Hand(String),
 }
 
+impl fmt::Display for Fix {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Apply(steps) => {
+                let named: Vec<&str> = steps.iter().take(MAX_NAMED_STEPS).map(StepId::as_str).collect();
+                let more = steps.len().saturating_sub(MAX_NAMED_STEPS);
+                let more = if more == 0 { String::new() } else { format!(" and {more} more") };
+                write!(f, "`fmp apply` fixes it: {}{more}", named.join(", "))
+            }
+            Self::Waits(until) if until.ends_with("it is switched off") => f.write_str("the host is off; switch it on, then run `fmp apply`"),
+            Self::Waits(until) => write!(f, "`fmp apply` fixes it as soon as {until}"),
+            Self::Hand(what) => f.write_str(what),
+        }
+    }
+}
+
 /// Returns all problems of a cluster, errors first.
 pub fn diagnose(spec: &Spec, observed: &Observed, plan: &Plan) -> Vec<Problem> {
     find_problems(spec, observed, &Details::default(), plan)
@@ -219,7 +240,7 @@ pub fn diagnose_in_detail(spec: &Spec, observation: &Observation, plan: &Plan) -
     find_problems(spec, observation, &observation.details, plan)
 }
 
-fn find_problems(spec: &Spec, observed: &Observed, details: &Details, plan: &Plan) -> Vec<Problem> {
+pub(crate) fn find_problems(spec: &Spec, observed: &Observed, details: &Details, plan: &Plan) -> Vec<Problem> {
     let cluster = Cluster { spec, observed, details, plan, findings: check::all(spec, observed) };
     let mut problems = etcd::problems(&cluster);
     problems.extend(node::api_problems(&cluster));

@@ -34,7 +34,7 @@ pub(super) fn counted(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
-pub(super) fn listed_nodes(nodes: &BTreeSet<&NodeName>) -> String {
+pub(crate) fn listed_nodes(nodes: &BTreeSet<&NodeName>) -> String {
     if nodes.len() > MAX_NAMED_NODES {
         return format!("{} nodes", nodes.len());
     }

@@ -12,7 +12,7 @@ use super::{
     timeline::{self, Timeline},
     words::Words,
 };
-use crate::{Plan, plan::FORMATS};
+use crate::{Plan, plan::FORMATS, verdict::Verdict};
 
 /// Returns the whole plan as Markdown, in the words of the newest format.
 pub fn markdown(plan: &Plan, context: &TextContext) -> String {
@@ -21,9 +21,19 @@ pub fn markdown(plan: &Plan, context: &TextContext) -> String {
 
 /// Like [`markdown`], with a chart of the steps in `timeline`.
 pub fn markdown_with_timeline(plan: &Plan, context: &TextContext, timeline: &Timeline) -> String {
+    markdown_with_verdict(plan, &Verdict::default(), context, timeline)
+}
+
+/// Like [`markdown_with_timeline`], and begins with the verdict.
+pub fn markdown_with_verdict(plan: &Plan, verdict: &Verdict, context: &TextContext, timeline: &Timeline) -> String {
     let words = Words::of(*FORMATS.end());
     let mut out = String::new();
-    _ = writeln!(out, "### Plan: {}", plain_counts(plan));
+    _ = writeln!(out, "### {}: {}", if verdict.refuses() { "Refused plan" } else { "Plan" }, plain_counts(plan));
+    let mut reasons = String::new();
+    verdict.to_string().lines().for_each(|line| write_line(&mut reasons, 0, format_args!("{line}")));
+    if !reasons.is_empty() {
+        write_block(&mut out, "text", &reasons);
+    }
     let mut facts = String::new();
     write_line(&mut facts, 0, format_args!("cluster {}", plan.cluster));
     summary::write(&mut facts, plan, context);

@@ -20,7 +20,8 @@ use self::position::Position;
 pub(crate) use self::position::next_hops;
 pub use self::restore::{RestoreAdvice, advice_for_restore};
 use crate::{
-    Inputs, Plan,
+    Inputs, Plan, Standing,
+    verdict::{self, Checkout, Verdict},
     diff::Release,
     dry_run,
     plan::Note,
@@ -42,9 +43,15 @@ pub struct Goal<'a> {
     pub route: &'a Route,
     /// Files in folders of manifests that could not be read.
     pub unread: &'a Unread,
+    /// Whether the files have the commit that was applied last.
+    pub checkout: Checkout,
 }
 
-/// The plan for one hop of a route.
+/// A function that returns the wanted resources for the position and the specification of a hop.
+#[doc(hidden)]
+pub type Lower<'a> = &'a dyn Fn(usize, &Spec) -> Result<Arc<Lowered>, LowerError>;
+
+/// The result of planning: the plan for one hop of a route, and the verdict on it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct HopPlan {
@@ -54,9 +61,16 @@ pub struct HopPlan {
     pub begins_hop: bool,
     /// The plan.
     pub plan: Plan,
+    /// Whether the plan may be carried out.
+    pub verdict: Verdict,
 }
 
 impl HopPlan {
+    /// The state of the cluster. A plan that its verdict refuses is blocked, whatever steps it has.
+    pub fn standing(&self) -> Standing {
+        if self.verdict.refuses() { Standing::Blocked } else { self.plan.standing() }
+    }
+
     /// The last hop of `route` that the cluster has begun before this plan. It may be unfinished.
     pub fn present<'a>(&self, route: &'a Route) -> &'a Hop {
         &route.hops()[self.hop.saturating_sub(self.begins_hop.into())]
@@ -66,17 +80,27 @@ impl HopPlan {
 impl<'a> Goal<'a> {
     /// Collects the inputs of plans that do not depend on an observation.
     pub const fn new(spec: &'a Spec, route: &'a Route, unread: &'a Unread) -> Self {
-        Self { spec, route, unread }
+        Self { spec, route, unread, checkout: Checkout::Current }
     }
 
-    /// Makes the next plan on the route.
+    /// Says whether the files have the commit that was applied last. By default they have it.
+    #[must_use]
+    pub const fn with_checkout(self, checkout: Checkout) -> Self {
+        Self { checkout, ..self }
+    }
+
+    /// Makes the next plan on the route, with its verdict.
     ///
     /// # Errors
     /// The bundle lacks a program or an image that the cluster needs.
     pub fn plan(self, observed: &Observed, details: &Details) -> Result<HopPlan, LowerError> {
-        self.plan_from(observed, details, |hop, spec| {
-            role::lower(spec, &self.route.hops()[hop].lock, observed).map(Arc::new)
-        })
+        self.plan_from(observed, details, self.lower(observed))
+    }
+
+    /// Returns a function that computes the wanted resources of a hop.
+    #[doc(hidden)]
+    pub fn lower(self, observed: &Observed) -> impl Fn(usize, &Spec) -> Result<Arc<Lowered>, LowerError> {
+        move |hop, spec| role::lower(spec, &self.route.hops()[hop].lock, observed).map(Arc::new)
     }
 
     /// Like [`plan`](Self::plan), for a caller that keeps wanted resources. `lower` gets the position and the specification of a hop.
@@ -89,6 +113,23 @@ impl<'a> Goal<'a> {
         details: &Details,
         lower: impl Fn(usize, &Spec) -> Result<Arc<Lowered>, LowerError>,
     ) -> Result<HopPlan, LowerError> {
+        self.judge(self.draft(observed, details, &lower)?, observed, details, &lower)
+    }
+
+    /// Makes the next plan. Its verdict is complete only after [`judge`](Self::judge).
+    ///
+    /// # Errors
+    /// The errors of `lower`.
+    #[doc(hidden)]
+    pub fn draft(self, observed: &Observed, details: &Details, lower: Lower<'_>) -> Result<HopPlan, LowerError> {
+        let checkout = self.checkout.unless_superseded(self.spec, observed);
+        let mut planned = Goal { unread: &checkout.unread(self.unread, observed), ..self }.next_plan(observed, details, lower)?;
+        planned.plan.consents.extend(verdict::consents(self.spec, &planned));
+        checkout.guard(self.spec, observed, &mut planned);
+        Ok(planned)
+    }
+
+    fn next_plan(self, observed: &Observed, details: &Details, lower: Lower<'_>) -> Result<HopPlan, LowerError> {
         let hops = self.route.hops();
         let running = position::etcd_releases(self.spec, hops, observed, details);
         let at @ Position { reached, is_complete } = position::position(self.spec, hops, observed, &running);
@@ -109,7 +150,8 @@ impl<'a> Goal<'a> {
             // A cluster may be one minor version older than the first hop.
             let begins_hop =
                 hop > reached || (hop == 0 && !self.route.is_direct() && begins_minor_upgrade(&spec, observed));
-            Ok(HopPlan { hop, begins_hop, plan })
+            let lacking = if plan.standing() == Standing::InSync { Vec::new() } else { verdict::lacking_texts(desired, observed) };
+            Ok(HopPlan { hop, begins_hop, plan, verdict: Verdict { lacking, ..Verdict::default() } })
         };
         let Some(next_hop) = hops.get(reached + 1).filter(|_| is_complete) else { return plan_for(reached) };
         // The plan for the present hop would undo what an interrupted run has prepared for the next one, such as a drain.

@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fmp_core::KubeVersion;
+use fmp_core::{KubeVersion, observed::UpgradeRisks};
 
-use super::{Answers, Main, PROBE, Unanswered, ask, script::get, webhooks};
+use super::{Answers, Main, PROBE, Unanswered, ask, script::get, webhooks, workloads};
 
 /// The output format for pods. `emptyDir` prints `{}` for each such volume.
 const PODS: &str = r#"jsonpath={range .items[*]}{.metadata.namespace}/{.metadata.name}|{.spec.nodeName}|{.status.phase}|{.metadata.ownerReferences[*].kind}|{.spec.volumes[*].emptyDir}{"\n"}{end}"#;
@@ -20,44 +20,46 @@ const REQUESTS: &str = r#"ask requests sh -c 'cat /var/log/kubernetes/audit*.log
 const USERS_OF_KUBERNETES: [&str; 4] =
     ["system:apiserver", "system:kube-controller-manager", "system:kube-scheduler", "system:node:"];
 
-/// The things that would stop or break an upgrade.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct UpgradeRisks {
-    /// The pods of each node that a drain does not evict without a consent: no controller creates them again, or they have data
-    /// in an `emptyDir`.
-    pub kept_pods: BTreeMap<String, BTreeSet<String>>,
-    /// Those of the `kept_pods` that no controller creates again.
-    pub unmanaged_pods: BTreeSet<String>,
-    /// A sentence for each admission webhook that would keep pods from moving to other nodes.
-    pub blocking_webhooks: Vec<String>,
-    /// The APIs that users have requested and that the new version no longer has, as `GROUP/VERSION`, each with these users.
-    pub removed_apis: BTreeMap<String, BTreeSet<String>>,
-}
-
-/// Asks the first main that answers for the pods, and every main for the requests to its apiserver.
+/// Asks the first main that answers for budgets and pods. For an upgrade to the version `to`, asks every main for the requests to
+/// its apiserver.
 ///
 /// # Errors
-/// No main can list the pods.
-pub(crate) async fn risks(mains: &[Main<'_>], to: KubeVersion) -> Result<UpgradeRisks, String> {
-    let mut risks = UpgradeRisks::default();
-    let mut pods = Err("there is no main to ask".to_owned());
+/// No main can list the disruption budgets.
+pub(crate) async fn risks(mains: &[Main<'_>], to: Option<KubeVersion>) -> Result<UpgradeRisks, String> {
+    let (risks, removed_apis) = tokio::join!(risks_of_drains(mains), removed_apis(mains, to));
+    let mut risks = risks?;
+    risks.removed_apis = removed_apis;
+    Ok(risks)
+}
+
+async fn risks_of_drains(mains: &[Main<'_>]) -> Result<UpgradeRisks, String> {
+    let questions = [PROBE, &get("pods", "pods --all-namespaces", PODS), &webhooks::questions(), &workloads::questions_about_budgets()].concat();
+    let mut best = Err("there is no main to ask".to_owned());
     for main in mains {
-        let question = if pods.is_err() {
-            get("pods", "pods --all-namespaces", PODS) + &webhooks::questions()
-        } else {
-            String::new()
-        };
-        match ask(main, format!("{PROBE}{question}{REQUESTS}")).await {
-            Ok(answers) => {
-                pods = pods.or_else(|_| add_pods_and_webhooks(&mut risks, &answers));
-                // A main without an audit log reports no requests.
-                add_removed_apis(&mut risks.removed_apis, answers.get("requests").unwrap_or_default(), to);
-            }
-            Err(why) => pods = pods.or(Err(why)),
+        let answer = ask(main, questions.clone()).await.and_then(|answers| {
+            let mut risks = UpgradeRisks::default();
+            risks.budgets = workloads::read_budgets(&answers)?;
+            risks.incomplete = add_pods_and_webhooks(&mut risks, &answers).err();
+            Ok(risks)
+        });
+        if answer.as_ref().is_ok_and(|risks| risks.incomplete.is_none()) {
+            return answer;
+        }
+        best = best.or(answer);
+    }
+    best
+}
+
+async fn removed_apis(mains: &[Main<'_>], to: Option<KubeVersion>) -> BTreeMap<String, BTreeSet<String>> {
+    let mut apis = BTreeMap::new();
+    let Some(to) = to else { return apis };
+    for main in mains {
+        // A main without an audit log reports no requests.
+        if let Ok(answers) = ask(main, format!("{PROBE}{REQUESTS}")).await {
+            add_removed_apis(&mut apis, answers.get("requests").unwrap_or_default(), to);
         }
     }
-    pods.map(|()| risks)
+    apis
 }
 
 fn add_pods_and_webhooks(risks: &mut UpgradeRisks, answers: &Answers) -> Result<(), String> {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use fmp_core::{
     manifest::selector::Selector,
-    observed::{Fact, PodSet},
+    observed::{BudgetUse, Fact, PodSet},
 };
 
 use super::{Answers, Unanswered, script::get};
@@ -14,6 +14,9 @@ const PODS: &str = r#"jsonpath={range .items[*]}{.metadata.namespace}|{.spec.nod
 
 const BUDGETS: &str =
     r#"jsonpath={range .items[*]}{.metadata.namespace}|{.status.desiredHealthy}|{.spec.selector}{"\n"}{end}"#;
+
+/// The output format for the state of budgets. Its last fields are those of [`BUDGETS`].
+const BUDGET_STATES: &str = r#"jsonpath={range .items[*]}{.metadata.name}|{.status.disruptionsAllowed}|{.status.expectedPods}|{.status.currentHealthy}|{.spec.unhealthyPodEvictionPolicy}|{.metadata.namespace}|{.status.desiredHealthy}|{.spec.selector}{"\n"}{end}"#;
 
 /// The kinds of owners whose pods are never evicted and end with their node: `DaemonSet`, and `Node` for static pods.
 const NODE_OWNER_KINDS: [&str; 2] = ["DaemonSet", "Node"];
@@ -58,10 +61,61 @@ fn sets(pods: &str, budgets: &str) -> Option<Vec<PodSet>> {
     Some(sets)
 }
 
+/// Returns the lines of the probe script for [`read_budgets`].
+pub(super) fn questions_about_budgets() -> String {
+    get("workload-pods", "pods --all-namespaces", PODS)
+        + &get("budget-states", "poddisruptionbudgets.policy --all-namespaces", BUDGET_STATES)
+}
+
+/// Reads the budgets that may refuse an eviction, by `namespace/name`.
+pub(super) fn read_budgets(answers: &Answers) -> Result<BTreeMap<String, BudgetUse>, String> {
+    let budgets = answers.get("budget-states").map_err(|unanswered| unanswered.why)?;
+    uses(answers.get("workload-pods").ok(), budgets).ok_or_else(|| "the list of budgets can't be read".to_owned())
+}
+
+/// Follows [the API's rules for evictions](https://github.com/kubernetes/kubernetes/blob/v1.34.3/pkg/registry/core/pod/storage/eviction.go).
+fn uses(pods: Option<&str>, budgets: &str) -> Option<BTreeMap<String, BudgetUse>> {
+    let mut states: Vec<BudgetState> = budgets.lines().map(BudgetState::read).collect::<Option<_>>()?;
+    let pods: Option<Vec<Pod>> = pods.and_then(|pods| pods.lines().map(Pod::read).collect());
+    for pod in pods.iter().flatten().filter(|pod| pod.may_be_evicted && !pod.is_pending) {
+        let mut own = states.iter_mut().filter(|state| state.budget.protects(pod));
+        let (Some(first), second) = (own.next(), own.next()) else { continue };
+        if pod.ready || first.guards_unready_pods || second.is_some() {
+            *first.used.pods.entry(pod.node.to_owned()).or_default() += 1;
+        }
+        if let Some(second) = second {
+            first.used.overlaps = Some(second.name.clone());
+        }
+    }
+    states.retain(|state| if pods.is_some() { !state.used.pods.is_empty() } else { state.expected > 0 });
+    Some(states.into_iter().map(|state| (state.name, state.used)).collect())
+}
+
+struct BudgetState<'a> {
+    name: String,
+    budget: Budget<'a>,
+    expected: u32,
+    guards_unready_pods: bool,
+    used: BudgetUse,
+}
+
+impl<'a> BudgetState<'a> {
+    fn read(line: &'a str) -> Option<Self> {
+        let [name, allowed, expected, healthy, policy, budget] = line.splitn(6, '|').collect::<Vec<_>>()[..] else { return None };
+        let [allowed, expected, healthy] = [allowed, expected, healthy].map(|word| word.parse().unwrap_or_default());
+        let (budget, mut used) = (Budget::read(budget)?, BudgetUse::default());
+        (used.allowed, used.lacks_pods) = (allowed, healthy < expected);
+        let is_met = budget.needed.is_some_and(|needed| (1..=healthy).contains(&needed));
+        let guards_unready_pods = policy != "AlwaysAllow" && !is_met;
+        Some(Self { name: format!("{}/{name}", budget.namespace), budget, expected, guards_unready_pods, used })
+    }
+}
+
 struct Pod<'a> {
     namespace: &'a str,
     node: &'a str,
     ready: bool,
+    is_pending: bool,
     /// Whether the pod is running and can be evicted.
     may_be_evicted: bool,
     labels: BTreeMap<String, String>,
@@ -76,7 +130,7 @@ impl<'a> Pod<'a> {
         let is_of_a_node = owners.split_whitespace().any(|owner| NODE_OWNER_KINDS.contains(&owner));
         let labels = if labels.is_empty() { BTreeMap::new() } else { serde_json::from_str(labels).ok()? };
         let may_be_evicted = !has_ended && !is_of_a_node;
-        Some(Self { namespace, node, ready: ready == "True", may_be_evicted, labels })
+        Some(Self { namespace, node, ready: ready == "True", is_pending: phase == "Pending", may_be_evicted, labels })
     }
 
     fn join(&self, set: &mut PodSet) {

@@ -38,11 +38,12 @@ use fmp_core::{
     check::{TrialResults, Trials},
     credentials::Credentials,
     manifest::sops::SecretValues,
-    observed::{DryRun, Observation, Observed},
+    observed::{DryRun, Fact, Observation, Observed},
     paths::BACKUP_STORAGE,
     profile::Directories,
     resource::{Check, Object},
 };
+pub use fmp_core::observed::UpgradeRisks;
 pub use fmp_exec::run::earlier::Fenced;
 use fmp_exec::{
     Applied, Context, Failure, Provider, Questions, Task, Watched, canary::NodeCheck, provider::LeaseStore,
@@ -50,7 +51,6 @@ use fmp_exec::{
 use fmp_plan::{Action, Step, step::Subject};
 pub use settings::HostSettings;
 
-pub use crate::cluster::upgrade::UpgradeRisks;
 use crate::{
     cluster::upgrade,
     driver::lease_host::HostLease,
@@ -172,6 +172,11 @@ impl HostProvider {
     /// # Errors
     /// Returns why no main can answer.
     pub async fn upgrade_risks(&self, to: KubeVersion) -> Result<UpgradeRisks, String> {
+        let mut risks = self.ask_for_risks(Some(to)).await?;
+        risks.incomplete.take().map_or(Ok(risks), Err)
+    }
+
+    async fn ask_for_risks(&self, to: Option<KubeVersion>) -> Result<UpgradeRisks, String> {
         let mains: Vec<_> = self.hosts.iter().filter(|(_, host)| host.main).collect();
         upgrade::risks(&mains, to).await
     }
@@ -244,6 +249,10 @@ impl Provider for HostProvider {
 
     fn dry_run<'a>(&'a self, main: &'a NodeName, objects: &'a [Object]) -> Task<'a, BTreeMap<String, DryRun>> {
         Box::pin(async { self.try_objects(main, objects).await.unwrap_or_default() })
+    }
+
+    fn risks(&self, upgrade_to: Option<KubeVersion>) -> Task<'_, Option<Fact<UpgradeRisks>>> {
+        Box::pin(async move { Some(self.ask_for_risks(upgrade_to).await.map_or_else(Fact::Unknown, Fact::Known)) })
     }
 
     fn apply<'a>(&'a self, cx: &'a Context, step: &'a Step) -> Task<'a, Result<Applied, Failure>> {

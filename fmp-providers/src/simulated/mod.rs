@@ -12,8 +12,8 @@ mod tests;
 use std::{path::PathBuf, sync::Arc};
 
 use fmp_core::{
-    NodeName,
-    observed::{Fact, Observed},
+    KubeVersion, NodeName,
+    observed::{Fact, Observed, UpgradeRisks},
     resource::Check,
     spec::Spec,
 };
@@ -86,6 +86,10 @@ impl Provider for SimWorld {
             let asked = ask.clone();
             self.read_world(move |world| world.observe(&asked)).await.unwrap_or_else(|error| unknown_state(ask, &error))
         })
+    }
+
+    fn risks(&self, _: Option<KubeVersion>) -> Task<'_, Option<Fact<UpgradeRisks>>> {
+        Box::pin(async { self.read_world(World::risks).await.ok().map(Fact::Known) })
     }
 
     fn apply<'a>(&'a self, cx: &'a Context, step: &'a Step) -> Task<'a, Result<Applied, Failure>> {

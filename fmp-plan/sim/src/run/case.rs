@@ -20,6 +20,7 @@ use fmp_exec::{Questions, ask, judge, provider::HostQuestions};
 use fmp_plan::{
     Plan, Step,
     upgrade::{Goal, HopPlan},
+    verdict::Checkout,
 };
 
 use crate::{World, world::Pace};
@@ -33,6 +34,7 @@ pub struct Case {
     pub lock: Arc<Lock>,
     /// Files in folders of manifests that contained no object of the API.
     unread: Unread,
+    checkout: Checkout,
     /// The questions of the observation before a plan.
     pub(crate) questions: Questions,
     /// The questions of the observation that judges a step's safety: first for most steps, then for steps that start an empty
@@ -58,7 +60,7 @@ impl Case {
         let safety_questions =
             [judge::questions_for(&questions, &spec, &[]), without_files(judge::questions_of_birth(&questions, &spec))];
         let unread = Unread::default();
-        Ok(Self { spec, route, lock, unread, questions, safety_questions, lowered: Mutex::default() })
+        Ok(Self { spec, route, lock, unread, checkout: Checkout::Current, questions, safety_questions, lowered: Mutex::default() })
     }
 
     /// Adds files in folders of manifests that contained no object. Plans then do not delete objects that these files may have
@@ -66,6 +68,12 @@ impl Case {
     #[must_use]
     pub fn keeping(self, unread: Unread) -> Self {
         Self { unread, ..self }
+    }
+
+    /// Says whether the files have the commit that was applied last.
+    #[must_use]
+    pub fn with_checkout(self, checkout: Checkout) -> Self {
+        Self { checkout, ..self }
     }
 
     /// The questions of the observation that judges the safety of these steps.
@@ -84,7 +92,11 @@ impl Case {
 
     fn plan_hop(&self, observed: &Observed) -> Result<HopPlan, LowerError> {
         let lower = |hop, spec: &Spec| self.lower_hop(hop, spec, observed);
-        Goal::new(&self.spec, &self.route, &self.unread).plan_from(observed, &Details::default(), lower)
+        self.goal().draft(observed, &Details::default(), &lower)
+    }
+
+    const fn goal(&self) -> Goal<'_> {
+        Goal::new(&self.spec, &self.route, &self.unread).with_checkout(self.checkout)
     }
 
     /// Returns a simulated world in the state that `observed` describes.

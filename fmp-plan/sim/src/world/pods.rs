@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use fmp_core::{
     NodeName,
-    observed::{BudgetSeen, NodeSeen, PodSeen, PodSet, PodTrust, TightBudgets},
+    observed::{BudgetSeen, NodeSeen, PodSeen, PodSet, PodTrust, TightBudgets, UpgradeRisks},
     paths::unit::CONTROLLER_MANAGER,
 };
 use fmp_exec::failure::Holdup;
@@ -180,6 +180,21 @@ impl World {
             needed: count_as_u32(set.least),
         };
         self.workloads.iter().enumerate().filter(|(_, set)| tight(set)).map(seen).collect()
+    }
+
+    /// What the workloads put in the way of drains.
+    pub fn risks(&self) -> UpgradeRisks {
+        let mut risks = UpgradeRisks::default();
+        for (at, set) in self.workloads.iter().enumerate().filter(|(_, set)| set.least > 0) {
+            let ready = set.number_of_ready_pods();
+            let guarded = set.pods.iter().filter(|pod| pod.runs.is_some() || ready < set.least);
+            for node in guarded.filter_map(|pod| pod.node.as_ref()) {
+                let budget = risks.budgets.entry(format!("default/set-{at}")).or_default();
+                (budget.allowed, budget.lacks_pods) = (count_as_u32(ready.saturating_sub(set.least)), ready < set.pods.len());
+                *budget.pods.entry(node.to_string()).or_default() += 1;
+            }
+        }
+        risks
     }
 
     /// How many ready pods are missing, compared with what the budgets demand.

@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 
 use fmp_core::{
     KubeVersion, NodeName,
-    observed::{Fact, Observation},
+    observed::{Fact, Observed},
     resource::Resource,
-    role,
+    role::LowerError,
     tree::Tree,
 };
-use fmp_plan::upgrade::HopPlan;
 
-use crate::{Cluster, Error, Result};
+use crate::upgrade::{Goal, HopPlan, Lower};
 
 /// Versions of APIs, each with the minor version of Kubernetes that
 /// [no longer serves it](https://kubernetes.io/docs/reference/using-api/deprecation-guide/). Its successor follows, with the first minor
@@ -28,16 +27,14 @@ const REMOVED_APIS: [(&str, u16, &str, u16); 4] = [
 const FREE_PART_OF_DISK: u64 = 10;
 
 /// Returns a line for each need that is not met.
-pub(super) fn unmet(cluster: &Cluster, observed: &Observation, planned: &HopPlan) -> Result<Vec<String>> {
-    let (route, target) = (cluster.route()?, cluster.spec.kubernetes);
+pub(super) fn unmet(goal: Goal<'_>, observed: &Observed, planned: &HopPlan, lower: Lower<'_>) -> Result<Vec<String>, LowerError> {
+    let (route, target) = (goal.route, goal.spec.kubernetes);
     let is_refused = planned.plan.steps.is_empty();
     let mut lines = Vec::from_iter(missing_versions(observed, is_refused, route.hops()[0].kubelets, target));
     let present = planned.present(route).control_plane;
     let mut programs: BTreeMap<NodeName, BTreeMap<_, u64>> = BTreeMap::new();
-    for hop in &route.hops()[planned.hop..] {
-        let wanted =
-            role::questions_graph(&hop.spec(&cluster.spec), &hop.lock).map_err(|cause| Error::no_plan(&cause))?;
-        for (_, id, resource) in wanted.iter() {
+    for (at, hop) in route.hops().iter().enumerate().skip(planned.hop) {
+        for (_, id, resource) in lower(at, &hop.spec(goal.spec))?.desired.iter() {
             match (resource, id.scope.node()) {
                 (Resource::Artifact(program), Some(node)) => {
                     programs.entry(node.clone()).or_default().insert(program.path.clone(), program.bytes);
@@ -63,7 +60,7 @@ pub(super) fn unmet(cluster: &Cluster, observed: &Observation, planned: &HopPlan
 
 /// Says how to get a bundle for the whole upgrade, if the plan `is_refused` because the `oldest` version in the bundle is too new.
 fn missing_versions(
-    observed: &Observation,
+    observed: &Observed,
     is_refused: bool,
     oldest: KubeVersion,
     target: KubeVersion,

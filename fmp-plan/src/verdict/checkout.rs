@@ -1,0 +1,87 @@
+//! Keeps an old copy of a cluster's files from undoing what a newer one has applied.
+
+use std::borrow::Cow;
+
+use fmp_core::{
+    applied::{AppliedFile, time_in_words},
+    manifest::Unread,
+    observed::Observed,
+    spec::Spec,
+};
+
+use crate::upgrade::HopPlan;
+
+/// How many digits of a commit people are shown.
+const SHORT: usize = 10;
+
+/// Whether the files of a plan have the changes of the [commit that was applied last](AppliedFile::commit).
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Checkout {
+    /// They have them, or the cluster has recorded no commit.
+    #[default]
+    Current,
+    /// Their history is not known, as in a shallow clone. Deletions of objects wait.
+    Unknown,
+    /// They lack them. Every change waits.
+    Old,
+}
+
+impl Checkout {
+    /// This state, or `Current` if a consent gives up the commit that was applied last.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unless_superseded(self, spec: &Spec, observed: &Observed) -> Self {
+        if consent(spec, observed).is_some() { Self::Current } else { self }
+    }
+
+    /// Adds the files that this checkout may lack to those that were not read.
+    pub(crate) fn unread<'a>(self, unread: &'a Unread, observed: &Observed) -> Cow<'a, Unread> {
+        if self != Self::Unknown {
+            return Cow::Borrowed(unread);
+        }
+        let commit = applied_commit(observed);
+        let until = format!("git shows that this checkout has {commit}: clone the whole history, or run `git fetch --unshallow`");
+        Cow::Owned(unread.clone().until_newer(until))
+    }
+
+    /// Lets the steps of an old checkout wait, and warns of those of a checkout that may be old.
+    pub(crate) fn guard(self, spec: &Spec, observed: &Observed, HopPlan { plan, verdict, .. }: &mut HopPlan) {
+        if plan.steps.is_empty() {
+            return;
+        }
+        match self {
+            Self::Current => plan.consents.extend(consent(spec, observed).cloned()),
+            Self::Unknown => verdict.warnings.push(format!(
+                "it is not known whether this checkout has {}, so the plan may undo it; clone the whole history",
+                applied_commit(observed)
+            )),
+            Self::Old => {
+                let way_out = short_commit(observed).map(|commit| format!("; or give up its changes with `consent = [\"supersede {commit}\"]`"));
+                plan.hold(&format!(
+                    "this checkout has {}: get it with `git pull`; to go back, revert it with `git revert`{}",
+                    applied_commit(observed),
+                    way_out.unwrap_or_default()
+                ));
+                verdict.is_checkout_old = true;
+            }
+        }
+    }
+}
+
+fn consent<'a>(spec: &'a Spec, observed: &Observed) -> Option<&'a String> {
+    let applied = AppliedFile::commit(observed)?;
+    spec.consents.iter().find(|consent| consent.strip_prefix("supersede ").is_some_and(|it| applied.starts_with(it)))
+}
+
+fn short_commit(observed: &Observed) -> Option<String> {
+    Some(AppliedFile::commit(observed)?.chars().take(SHORT).collect())
+}
+
+/// The commit that was applied last, in words.
+fn applied_commit(observed: &Observed) -> String {
+    let Some(commit) = short_commit(observed) else { return "the commit that was applied last".to_owned() };
+    let last = AppliedFile::read(observed).and_then(|record| record.history.into_iter().next());
+    let by = last.map(|last| format!(", which {}@{} applied on {}", last.user, last.host, time_in_words(&last.time)));
+    format!("commit {commit}{}", by.unwrap_or_default().replace(char::is_control, " "))
+}
