@@ -1,8 +1,8 @@
-//! Plays seeds of simulated runs for some time, in two threads, and prints the violations.
+//! Plays seeds of simulated runs for some time, on all processors, and prints the violations.
 //!
 //! Usage: `cargo run -p fmp-sim --example soak -- [KIND] SECONDS [FIRST_SEED [HOW_MANY]]`. KIND is `all`, `installs` (only
 //! installations of three mains and four work nodes, each with at least one fault), `day-two`, `upkeep`, `data-loss`,
-//! `rotation`, `minors`, `route` or `reboots`.
+//! `rotation`, `minors`, `route`, `reboots` or `combined`.
 #![expect(clippy::disallowed_methods, clippy::print_stdout, reason = "a program that takes the time and tells")]
 
 use std::{
@@ -23,9 +23,6 @@ use fmp_sim::{
 
 const LOCK: &str = include_str!("../../../fixtures/bundle.lock");
 
-/// The number of threads. The smallest computer on which FMP is built has this many processors.
-const THREADS: usize = 2;
-
 /// How many seeds with violations are described completely.
 const MAX_DESCRIBED: usize = 5;
 
@@ -38,19 +35,19 @@ struct Totals {
     failed: Vec<Report>,
 }
 
-/// The kind of seeds that are played.
-#[derive(Clone, Copy)]
-enum SeedKind {
-    All,
-    Installs,
-    DayTwo,
-    Upkeep,
-    DataLoss,
-    Rotation,
-    Minors,
-    Route,
-    Reboots,
-}
+/// The kinds of seeds, each with its deck.
+const KINDS: [(&str, Deck); 10] = [
+    ("all", Deck::First),
+    ("installs", Deck::First),
+    ("day-two", Deck::DayTwo),
+    ("upkeep", Deck::Upkeep),
+    ("data-loss", Deck::DataLoss),
+    ("rotation", Deck::Rotation),
+    ("minors", Deck::Minors),
+    ("route", Deck::Route),
+    ("reboots", Deck::Reboots),
+    ("combined", Deck::Combined),
+];
 
 /// Whether a seed installs three mains and four work nodes on machines without a cluster. Every seed has at least one fault.
 fn is_full_install(seed: u64) -> bool {
@@ -60,22 +57,10 @@ fn is_full_install(seed: u64) -> bool {
 
 fn main() {
     let kind = env::args().nth(1).filter(|word| word.parse::<u64>().is_err());
-    let plays = match kind.as_deref() {
-        None | Some("all") => SeedKind::All,
-        Some("installs") => SeedKind::Installs,
-        Some("day-two") => SeedKind::DayTwo,
-        Some("upkeep") => SeedKind::Upkeep,
-        Some("data-loss") => SeedKind::DataLoss,
-        Some("rotation") => SeedKind::Rotation,
-        Some("minors") => SeedKind::Minors,
-        Some("route") => SeedKind::Route,
-        Some("reboots") => SeedKind::Reboots,
-        Some(other) => {
-            println!(
-                "`{other}` is none of all, installs, day-two, upkeep, data-loss, rotation, minors, route, reboots"
-            );
-            process::exit(2);
-        }
+    let kind = kind.as_deref().unwrap_or("all");
+    let Some((_, deck)) = KINDS.into_iter().find(|(name, _)| *name == kind) else {
+        println!("`{kind}` is none of {}", KINDS.map(|(name, _)| name).join(", "));
+        process::exit(2);
     };
     let mut args = env::args().skip(1).filter_map(|arg| arg.parse::<u64>().ok());
     let seconds = args.next().unwrap_or(10);
@@ -84,7 +69,7 @@ fn main() {
     let (next, sum, began) = (AtomicU64::new(first), Mutex::new(Totals::default()), Instant::now());
     let end = began + Duration::from_secs(seconds);
     thread::scope(|scope| {
-        for _ in 0..THREADS {
+        for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
             scope.spawn(|| {
                 let mut catalog = Catalog::new(LOCK);
                 while Instant::now() < end {
@@ -92,17 +77,9 @@ fn main() {
                     if seed - first >= most {
                         return;
                     }
-                    let deck = match plays {
-                        SeedKind::Installs if !is_full_install(seed) => continue,
-                        SeedKind::All | SeedKind::Installs => Deck::First,
-                        SeedKind::DayTwo => Deck::DayTwo,
-                        SeedKind::Upkeep => Deck::Upkeep,
-                        SeedKind::DataLoss => Deck::DataLoss,
-                        SeedKind::Rotation => Deck::Rotation,
-                        SeedKind::Minors => Deck::Minors,
-                        SeedKind::Route => Deck::Route,
-                        SeedKind::Reboots => Deck::Reboots,
-                    };
+                    if kind == "installs" && !is_full_install(seed) {
+                        continue;
+                    }
                     let report = scenario::run_of(deck, &mut catalog, seed).expect("every seed is a scenario");
                     add_report(&mut sum.lock().unwrap_or_else(PoisonError::into_inner), report);
                 }

@@ -41,6 +41,9 @@ const ROUTE_SEEDS: u64 = 6;
 /// How many seeds each test run plays with updates and reboots.
 const REBOOTS_SEEDS: u64 = 30;
 
+/// How many seeds each test run plays in which features are combined.
+const COMBINED_SEEDS: u64 = 16;
+
 /// Seeds of the first deck that once violated an invariant. They stay in this list after the cause was fixed:
 ///
 /// - 117: The API had already given up a node that was cut off, but the node's own pods continued. A restart there takes
@@ -157,6 +160,11 @@ fn no_fault_on_the_route_to_the_newest_version_breaks_an_invariant() {
 #[test]
 fn no_fault_during_updates_and_reboots_breaks_an_invariant() {
     check(Deck::Reboots, REBOOTS_SEEDS);
+}
+
+#[test]
+fn no_combination_of_features_breaks_an_invariant() {
+    check(Deck::Combined, COMBINED_SEEDS);
 }
 
 /// Plays the first seed of each kind without faults, and checks which steps are done.

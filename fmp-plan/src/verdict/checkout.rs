@@ -15,7 +15,7 @@ use crate::upgrade::HopPlan;
 const SHORT: usize = 10;
 
 /// Whether the files of a plan have the changes of the [commit that was applied last](AppliedFile::commit).
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Checkout {
     /// They have them, or the cluster has recorded no commit.

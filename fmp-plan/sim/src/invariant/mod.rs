@@ -136,6 +136,8 @@ pub enum Violation {
     NotConverged(String),
     /// A quorum of etcd's members lost their data, but the plan does not say that a backup or a consent is needed.
     NotTold(String),
+    /// Runs did harm that needs two features together, such as a drain of the last node that a person had not cordoned.
+    Harmed(String),
 }
 
 impl Violation {
@@ -168,6 +170,7 @@ impl Violation {
             Self::NoPlan { .. } => "no-plan",
             Self::NotConverged(_) => "not-converged",
             Self::NotTold(_) => "not-told",
+            Self::Harmed(_) => "harmed",
         }
     }
 
@@ -199,7 +202,7 @@ impl Violation {
             | Self::KeyLeft { .. }
             | Self::WatchesEarlierEtcd { .. }
             | Self::NotConverged(_)
-            | Self::NotTold(_) => false,
+            | Self::NotTold(_) | Self::Harmed(_) => false,
         }
     }
 }

@@ -8,7 +8,7 @@ use std::{
 use fmp_core::{
     bundle::Lock,
     manifest::Unread,
-    observed::{Details, Observed},
+    observed::{Details, Fact, Observed},
     role::{
         self, Given, LowerError, Lowered,
         paths::unit::{ETCD, KUBELET},
@@ -90,9 +90,16 @@ impl Case {
         Ok(self.plan_hop(observed)?.plan)
     }
 
-    fn plan_hop(&self, observed: &Observed) -> Result<HopPlan, LowerError> {
+    pub(super) fn plan_hop(&self, observed: &Observed) -> Result<HopPlan, LowerError> {
         let lower = |hop, spec: &Spec| self.lower_hop(hop, spec, observed);
         self.goal().draft(observed, &Details::default(), &lower)
+    }
+
+    /// Returns the plan with its verdict, for a cluster with the pods of `world`.
+    pub(crate) fn plan_with_verdict(&self, observed: &Observed, world: &World) -> Result<HopPlan, LowerError> {
+        let mut details = Details::default();
+        details.risks = Some(Fact::Known(world.risks()));
+        self.goal().plan_from(observed, &details, |hop, spec| self.lower_hop(hop, spec, observed))
     }
 
     const fn goal(&self) -> Goal<'_> {

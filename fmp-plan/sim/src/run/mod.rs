@@ -29,6 +29,7 @@ use fmp_plan::plan::Waiting;
 use queue::Queue;
 use remote::SentCommand;
 use round::Planned;
+pub(crate) use round::STEPS_LEFT;
 
 use crate::{
     World,
@@ -145,6 +146,8 @@ pub struct Simulation {
     /// Whether steps are judged for safety before they begin. A test switches this off and checks that an invariant finds the
     /// damage.
     pub(crate) judges_steps: bool,
+    /// Whether a verdict can refuse a plan. Without it, upgrades also begin in clusters that have problems.
+    pub(crate) asks_for_verdict: bool,
     /// Whether a controller checks the age of its lease before each step. A test switches this off and checks that an invariant
     /// finds the damage.
     pub(crate) checks_lease_age: bool,
@@ -193,6 +196,7 @@ impl Simulation {
             landed: 0,
             death: None,
             judges_steps: true,
+            asks_for_verdict: false,
             checks_lease_age: true,
             news: None,
             trace: None,

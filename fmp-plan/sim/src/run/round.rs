@@ -32,6 +32,9 @@ use super::{
 };
 use crate::{invariant::Violation, world};
 
+/// The problem of a run that has carried out as many plans as it may.
+pub(crate) const STEPS_LEFT: &str = "steps are left after the last round";
+
 /// The steps that the last round reported as done. They are compared with the next plan.
 #[derive(Debug, Default)]
 pub(super) struct DoneSteps {
@@ -97,8 +100,13 @@ impl Simulation {
     pub(super) fn plan_round(&mut self, mut process: Process, observed: Box<Observed>, seen: world::Standing) {
         let seen_ms = self.now.saturating_sub(2 * latency::HALF_OBSERVATION_MS);
         self.counts.plans += 1;
-        let plan = match self.case.plan(&observed) {
-            Ok(plan) => plan,
+        let planned = if self.asks_for_verdict { self.case.plan_with_verdict(&observed, &self.world) } else { self.case.plan_hop(&observed) };
+        let plan = match planned {
+            Ok(planned) if planned.verdict.refuses() => {
+                process.lease.iter().for_each(|lease| self.world.release_lease(lease.record()));
+                return self.record_round_end(RoundEnd::Refused(planned.verdict.to_string()));
+            }
+            Ok(planned) => planned.plan,
             Err(error) => return self.invariants.add(Violation::NoPlan { why: error.to_string() }),
         };
         self.check_done_steps(&plan, seen_ms);
@@ -247,7 +255,7 @@ impl Simulation {
             RunEnd::Planned(Standing::InSync) => self.record_round_end(RoundEnd::InSync),
             RunEnd::Planned(Standing::Blocked) => self.record_round_end(RoundEnd::Blocked(waiting())),
             RunEnd::Planned(Standing::Steps) => {
-                let problems = vec!["steps are left after the last round".to_owned()];
+                let problems = vec![STEPS_LEFT.to_owned()];
                 self.record_round_end(RoundEnd::Carried { complete: false, problems });
             }
             RunEnd::Refused(refused) => self.record_round_end(RoundEnd::Refused(refused.to_string())),

@@ -1,9 +1,11 @@
 //! Gives the lock of a scenario the releases that other versions of Kubernetes need.
 
+use std::collections::BTreeSet;
+
 use fmp_core::{
     Digest, KubeVersion,
     bundle::{Entry, Kind, Lock, SourceKind},
-    upgrade::earlier_artifacts,
+    upgrade::artifacts_through,
 };
 
 const CONTAINERD: &[&str] = &["containerd", "containerd-shim-runc-v2", "ctr"];
@@ -23,6 +25,11 @@ const SIZE: u64 = 2000;
 
 /// Returns the lock for a simulated upgrade to `to` of a cluster that has the lock `old`. The digests of new programs are invented.
 pub fn lock_for_upgrade(old: &Lock, to: KubeVersion) -> Lock {
+    lock_through(old, &old.kubernetes().into_iter().collect(), to)
+}
+
+/// Like [`lock_for_upgrade`], with a route that takes the nodes through `stops`.
+pub(super) fn lock_through(old: &Lock, stops: &BTreeSet<KubeVersion>, to: KubeVersion) -> Lock {
     let from = old.kubernetes().unwrap_or(to);
     let at = |version: KubeVersion| {
         let is_kubernetes = |entry: &&Entry| entry.name.as_str().starts_with("kube");
@@ -35,23 +42,20 @@ pub fn lock_for_upgrade(old: &Lock, to: KubeVersion) -> Lock {
         let lock = at(version);
         (version, names.iter().filter_map(|name| lock.entry(name).cloned()).collect())
     };
-    at(to).with_earlier(earlier_artifacts(from, to).into_iter().map(only))
+    at(to).with_earlier(artifacts_through(stops, to).into_iter().map(only))
 }
 
 pub(super) fn with_releases_for(mut lock: Lock, kubernetes: KubeVersion) -> Lock {
     for (_, names, version) in RELEASES.into_iter().filter(|(first, ..)| *first <= kubernetes.minor) {
-        for name in names.iter().filter_map(|name| name.parse().ok()) {
-            let (digest, version) = (Digest::of(format!("{name} {version}")), version.to_owned());
-            lock.insert(Entry {
-                name,
-                version,
-                digest,
-                size: SIZE,
-                kind: Kind::Binary,
-                source: SourceKind::Go,
-                manifest: None,
-            });
-        }
+        add_programs(&mut lock, names, version);
     }
     lock
+}
+
+/// Adds programs with invented digests.
+pub(super) fn add_programs(lock: &mut Lock, names: &[&str], version: &str) {
+    for name in names.iter().filter_map(|name| name.parse().ok()) {
+        let (digest, version) = (Digest::of(format!("{name} {version}")), version.to_owned());
+        lock.insert(Entry { name, version, digest, size: SIZE, kind: Kind::Binary, source: SourceKind::Go, manifest: None });
+    }
 }

@@ -4,6 +4,7 @@
 //! faults end, and after a limited number of rounds no changes may be left. If a quorum of etcd's members has lost its data,
 //! the plan must say that a backup or a consent is needed.
 
+mod combined;
 #[cfg(test)]
 mod fences;
 #[cfg(test)]
@@ -76,6 +77,7 @@ pub struct Catalog {
     /// The cases of upgrades with several hops, by the shapes before and after them.
     upgrades: BTreeMap<(Shape, Shape), Arc<Case>>,
     worlds: BTreeMap<Shape, World>,
+    combined: combined::Prepared,
     /// How long a change takes without faults, in milliseconds. The key is the kind of the change and the shapes before and
     /// after it.
     duration_without_faults_ms: BTreeMap<(Kind, Shape, Shape), u64>,
@@ -91,6 +93,7 @@ impl Catalog {
             cases: BTreeMap::new(),
             upgrades: BTreeMap::new(),
             worlds: BTreeMap::new(),
+            combined: combined::Prepared::default(),
             duration_without_faults_ms: BTreeMap::new(),
         }
     }
@@ -151,7 +154,7 @@ impl Catalog {
         if let Some(world) = self.worlds.get(shape) {
             return Ok(world.clone());
         }
-        let world = play::installed_world(self, shape)?;
+        let world = play::installed_world(self.case(shape)?, self.bare(shape)?)?;
         self.worlds.insert(shape.clone(), world.clone());
         Ok(world)
     }

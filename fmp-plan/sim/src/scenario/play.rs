@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use fmp_core::NodeName;
 
-use super::{Catalog, Deck, Drawn, Kind, SetupError, Shape};
+use super::{Catalog, Deck, Drawn, Kind, SetupError, combined};
 use crate::{
     Case, Setup, Simulation, World,
     fault::Swarm,
@@ -17,7 +17,7 @@ use crate::{
 const WINDOW_MS: u64 = 40_000;
 
 /// Milliseconds after which all faults end.
-const FAULTS_END_MS: u64 = 180_000;
+pub(super) const FAULTS_END_MS: u64 = 180_000;
 
 /// Milliseconds that the reboots of a cluster take, roughly.
 const REBOOTS_MS: u64 = 600_000;
@@ -73,6 +73,7 @@ pub fn run_of(deck: Deck, catalog: &mut Catalog, seed: u64) -> Result<Report, Se
             Swarm::draw_for_all(seed, &case.spec, duration_without_faults_ms(catalog, &drawn)?)
         }
         Deck::Reboots => Swarm::draw_for_all(seed, &case.spec, REBOOTS_MS),
+        Deck::Combined => Swarm::draw_for_all(seed, &case.spec, FAULTS_END_MS),
         Deck::DataLoss => Swarm::draw_losses(seed, &case.spec, FAULTS_END_MS),
         Deck::Rotation => Swarm::draw_rotation(seed, &case.spec, FAULTS_END_MS),
     };
@@ -111,7 +112,7 @@ fn duration_without_faults_ms(catalog: &mut Catalog, drawn: &Drawn) -> Result<u6
 
 /// Whether a run records what happens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Trace {
+pub(super) enum Trace {
     On,
     Off,
 }
@@ -123,6 +124,9 @@ fn play(
     swarm: Arc<Swarm>,
     trace: Trace,
 ) -> Result<Report, SetupError> {
+    if deck == Deck::Combined {
+        return Ok(combined::play(catalog, seed, &drawn, swarm.clone(), trace)?.report((deck, seed), drawn, swarm));
+    }
     let mut case = catalog.wanted(&drawn)?;
     let mut world = initial_world(catalog, &drawn, &case)?;
     if deck == Deck::Reboots {
@@ -138,22 +142,21 @@ fn play(
         sim.use_cluster_file(ClusterFile::new(drawn.then.file(), catalog.profiles.clone(), case));
     }
     let healed_ms = match deck {
-        Deck::First | Deck::Minors | Deck::DataLoss | Deck::Rotation => FAULTS_END_MS,
+        Deck::First | Deck::Minors | Deck::DataLoss | Deck::Rotation | Deck::Combined => FAULTS_END_MS,
         Deck::Reboots => 2 * REBOOTS_MS,
         Deck::DayTwo | Deck::Upkeep | Deck::Route => {
             FAULTS_END_MS.max(duration_without_faults_ms(catalog, &drawn)? * 2)
         }
     };
-    let SimulationResult { mut violations, counts, converged, rounds, trace } =
-        play_through(sim, healed_ms, &mut |_| {});
+    let mut result = play_through(sim, healed_ms, &mut |_| {});
     match deck {
-        Deck::First | Deck::Minors | Deck::DayTwo | Deck::Upkeep | Deck::Route | Deck::Reboots => {}
-        Deck::DataLoss => violations.retain(Violation::concerns_data),
+        Deck::First | Deck::Minors | Deck::DayTwo | Deck::Upkeep | Deck::Route | Deck::Reboots | Deck::Combined => {}
+        Deck::DataLoss => result.violations.retain(Violation::concerns_data),
         Deck::Rotation => {
-            violations.retain(|found| found.concerns_data() || matches!(found, Violation::QuorumTaken(_)));
+            result.violations.retain(|found| found.concerns_data() || matches!(found, Violation::QuorumTaken(_)));
         }
     }
-    Ok(Report { deck, seed, drawn, swarm, violations, counts, converged, rounds, trace })
+    Ok(result.report((deck, seed), drawn, swarm))
 }
 
 /// The result of a simulation.
@@ -164,6 +167,18 @@ pub(crate) struct SimulationResult {
     pub(crate) converged: bool,
     pub(crate) rounds: usize,
     pub(crate) trace: Vec<String>,
+}
+
+impl SimulationResult {
+    pub(super) fn new(mut sim: Simulation, (converged, rounds): (bool, usize)) -> Self {
+        let (violations, trace) = (sim.violations().to_vec(), sim.trace.take().unwrap_or_default());
+        Self { violations, counts: sim.counts, converged, rounds, trace }
+    }
+
+    fn report(self, (deck, seed): (Deck, u64), drawn: Drawn, swarm: Arc<Swarm>) -> Report {
+        let Self { violations, counts, converged, rounds, trace } = self;
+        Report { deck, seed, drawn, swarm, violations, counts, converged, rounds, trace }
+    }
 }
 
 /// A function that is called after each event of a simulation.
@@ -177,13 +192,7 @@ pub(crate) fn play_through(mut sim: Simulation, healed_ms: u64, on_event: EventO
     let stands = play_under_faults(&mut sim, started + healed_ms, on_event);
     sim.heal_all();
     let (converged, rounds) = if stands { (true, 0) } else { play_until_converged(&mut sim, on_event) };
-    SimulationResult {
-        violations: sim.violations().to_vec(),
-        counts: sim.counts,
-        converged,
-        rounds,
-        trace: sim.trace.take().unwrap_or_default(),
-    }
+    SimulationResult::new(sim, (converged, rounds))
 }
 
 /// The healthy world with which a scenario begins.
@@ -227,7 +236,7 @@ pub(super) fn change_world_before_run(world: &mut World, drawn: &Drawn) {
 /// Makes changes in a complete cluster that its users make. They add a field to each object with `kubectl apply`. In half of
 /// all clusters they also run one to three sets of pods. If there is more than one work node, the budget of each set allows one
 /// missing pod.
-fn add_user_changes(world: &mut World, drawn: &Drawn, (deck, seed): (Deck, u64)) {
+pub(super) fn add_user_changes(world: &mut World, drawn: &Drawn, (deck, seed): (Deck, u64)) {
     world.apply_all_by_hand("metadata.annotations.team");
     let mut stream = Stream::new(seed, "workloads");
     if drawn.kind == Kind::Install || matches!(deck, Deck::DataLoss | Deck::Rotation) || !stream.chance(500) {
@@ -240,8 +249,8 @@ fn add_user_changes(world: &mut World, drawn: &Drawn, (deck, seed): (Deck, u64))
     }
 }
 
-/// Lets most hosts wait for an update or for a reboot. Returns the case that allows both, for half of the work nodes at a time.
-fn add_updates(world: &mut World, case: &Case, seed: u64) -> Result<Arc<Case>, SetupError> {
+/// Lets most hosts wait for an update or for a reboot.
+pub(super) fn publish_updates(world: &mut World, case: &Case, seed: u64) {
     let mut stream = Stream::new(seed, "updates");
     for node in case.spec.nodes.keys() {
         match stream.below(5) {
@@ -250,6 +259,11 @@ fn add_updates(world: &mut World, case: &Case, seed: u64) -> Result<Arc<Case>, S
             _ => {}
         }
     }
+}
+
+/// Publishes updates, and returns the case that allows them and reboots, for half of the work nodes at a time.
+fn add_updates(world: &mut World, case: &Case, seed: u64) -> Result<Arc<Case>, SetupError> {
+    publish_updates(world, case, seed);
     let mut spec = case.spec.clone();
     (spec.maintenance.reboots, spec.maintenance.security_updates) = (true, true);
     spec.maintenance.max_unavailable = u16::try_from(spec.workers().count().div_ceil(2)).ok();
@@ -260,7 +274,7 @@ fn add_updates(world: &mut World, case: &Case, seed: u64) -> Result<Arc<Case>, S
 }
 
 /// Starts controllers repeatedly while faults come and go. Returns `true` if neither changes nor faults are left.
-fn play_under_faults(sim: &mut Simulation, until_ms: u64, on_event: EventObserver<'_>) -> bool {
+pub(super) fn play_under_faults(sim: &mut Simulation, until_ms: u64, on_event: EventObserver<'_>) -> bool {
     while sim.now_ms() < until_ms && sim.counts.ticks < MAX_EVENTS {
         let goes_on = sim.tick();
         on_event(sim);
@@ -348,9 +362,7 @@ fn plan_names_remedy(sim: &Simulation) -> bool {
 }
 
 /// Returns a world with a complete cluster, which was installed without faults.
-pub(super) fn installed_world(catalog: &mut Catalog, shape: &Shape) -> Result<World, SetupError> {
-    let case = catalog.case(shape)?;
-    let world = catalog.bare(shape)?;
+pub(super) fn installed_world(case: Arc<Case>, world: World) -> Result<World, SetupError> {
     let mut sim = Simulation::new(case, world, Arc::new(Swarm::default()), 0);
     sim.begin_in(0);
     let (converged, _) = play_until_converged(&mut sim, &mut |_| {});

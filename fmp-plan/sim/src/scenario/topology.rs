@@ -50,6 +50,8 @@ pub enum Deck {
     Route,
     /// Hosts that wait for security updates or for a reboot, alone or during an upgrade.
     Reboots,
+    /// Upgrades, reboots, charts and a share together with silent hosts, cordons, restores and other checkouts.
+    Combined,
 }
 
 /// A scenario without its faults.
@@ -181,6 +183,7 @@ impl Drawn {
             }
             Deck::Route => Self::whole_route(&mut Stream::new(seed, "route")).with_environment_and_disks(seed),
             Deck::Reboots => Self::reboots(&mut Stream::new(seed, "reboots")).with_environment_and_disks(seed),
+            Deck::Combined => Self::combined(&mut Stream::new(seed, "combined")),
             Deck::DataLoss => Self::data_loss_scenario(&mut Stream::new(seed, "data loss")),
             Deck::Rotation => Self::complete_cluster(&mut Stream::new(seed, "rotated")),
         }
@@ -284,6 +287,20 @@ impl Drawn {
             stream.pick(&["1.29.15", "1.29.15", "1.30.14", "1.31.14"]).copied().unwrap_or(shape.kubernetes);
         let kind = if kubernetes == shape.kubernetes { Kind::Change } else { Kind::Upgrade };
         Self { kind, then: Shape { kubernetes, ..shape.clone() }, shape, replaced: None }
+    }
+
+    /// Draws a small cluster that may get another version and another node. Long routes are rare, because they take long.
+    fn combined(stream: &mut Stream) -> Self {
+        let shape = Shape { works: 2, ..Shape::usual() };
+        let kubernetes = match stream.below(20) {
+            0 => "1.33.13",
+            1..8 => "1.31.14",
+            8..11 => "1.30.14",
+            _ => shape.kubernetes,
+        };
+        let kind = if kubernetes == shape.kubernetes { Kind::Change } else { Kind::Upgrade };
+        let works = shape.works + u8::from(stream.chance(200));
+        Self { kind, then: Shape { kubernetes, works, ..shape.clone() }, shape, replaced: None }
     }
 
     /// Draws a cluster with so few mains that some accidents affect all of them. The cluster is complete or is being installed.

@@ -81,6 +81,24 @@ impl World {
         self.change(node, |host| _ = host.packages.remove(package));
     }
 
+    /// Does what `kubectl uncordon` does.
+    pub(crate) fn uncordon_by_hand(&mut self, node: &NodeName) {
+        self.nodes.entry(node.to_string()).and_modify(|seen| seen.unschedulable = false);
+        self.drained.remove(node.as_str());
+        self.settle();
+    }
+
+    /// Whether the API has this object.
+    pub(crate) fn has_object(&self, key: &str) -> bool {
+        self.objects.contains_key(key)
+    }
+
+    /// Whether all Nodes without a taint are Ready and cordoned.
+    pub(crate) fn is_closed_to_pods(&self) -> bool {
+        let untainted = || self.nodes.iter().filter(|(_, seen)| seen.taints.is_empty());
+        untainted().all(|(_, seen)| seen.unschedulable) && untainted().all(|(name, _)| self.node_is_ready(name))
+    }
+
     /// Does what `kubectl cordon` does.
     pub fn cordon_by_hand(&mut self, node: &NodeName) {
         if let Some(seen) = self.nodes.get_mut(node.as_str()) {

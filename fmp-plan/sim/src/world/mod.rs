@@ -32,6 +32,7 @@ mod pods;
 mod renewal;
 mod secrets;
 mod setup;
+mod share;
 mod skew;
 mod standing;
 mod system;
@@ -118,6 +119,9 @@ pub struct World {
     /// Whether programs have ever trusted several authorities of a kind. Before that, all programs accept each other.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     had_several_authorities: bool,
+    /// Whether the server of the share exports an empty folder.
+    #[serde(skip)]
+    is_share_empty: bool,
     /// A counter for numbers that must be unique in this world: inodes, keys, starts of units.
     serial: u64,
     /// How many more changes the current step can make before it is interrupted. `None`: the step is not interrupted.
@@ -160,6 +164,7 @@ impl World {
             snapshots: BTreeMap::new(),
             kubelet_version,
             had_several_authorities: false,
+            is_share_empty: false,
             strokes: None,
             there: None,
             events: None,

@@ -10,7 +10,7 @@ use fmp_core::{
     Digest, KubeVersion, NodeName,
     observed::{Stamp, UnitSeen},
     resource::KeyNumber,
-    role::paths::{STAMP, unit_file},
+    role::paths::{STAMP, unit::SHARE, unit_file},
 };
 
 use serde::{Deserialize, Serialize};
@@ -244,7 +244,7 @@ impl Host {
     pub(crate) fn is_active(&self, name: &str) -> bool {
         let Some(running) = self.units.get(name).and_then(|unit| unit.running.as_ref()) else { return false };
         let notifies = || self.unit_text(name).is_some_and(|text| text.contains("\nType=notify"));
-        (running.answers && (running.led || name != ETCD)) || !notifies()
+        (running.answers && (running.led || name != ETCD)) || !(notifies() || name == SHARE && self.is_mounting_share())
     }
 
     /// The version of the program that a unit runs, if the program's path contains the version.
@@ -339,7 +339,8 @@ impl World {
         let serving = self.serving();
         let mut next = None;
         for host in self.hosts.values_mut().filter(|host| host.power.is_on()) {
-            for (name, unit) in &mut host.units {
+            let refuses_share = host.refuses_share(self.is_share_empty);
+            for (name, unit) in host.units.iter_mut().filter(|(name, _)| !refuses_share || *name != SHARE) {
                 let Some(running) = unit.running.as_mut().filter(|running| !running.answers) else { continue };
                 let due = *running.due_ms.get_or_insert_with(|| {
                     self.serial += 1;
