@@ -89,7 +89,11 @@ async fn try_objects(providers: &[Arc<dyn Provider>], objects: &[Object], observ
 }
 
 /// Observes a cluster, and asks about the requirements of its hosts if the verdict depends on them.
-pub(crate) async fn for_verdict(providers: &[Arc<dyn Provider>], goal: Goal<'_>, mut questions: Questions) -> Observation {
+pub(crate) async fn for_verdict(
+    providers: &[Arc<dyn Provider>],
+    goal: Goal<'_>,
+    mut questions: Questions,
+) -> Observation {
     // Nearly every plan on a route begins a hop.
     if goal.route.is_direct() {
         let observed = observe_in_detail(providers, &Context::default(), &questions).await;
@@ -153,12 +157,12 @@ pub fn add_health(questions: &mut Questions, spec: &Spec) {
 /// The directories that fill the disks of a host.
 fn data_directories(spec: &Spec, role: Role) -> BTreeSet<Arc<str>> {
     let directories = &spec.profile.settings.directories;
-        let (containerd, etcd, kubelet) = (&*directories.containerd, &*directories.etcd, &*directories.kubelet);
-        let directories = match role {
-            Role::Main => vec![containerd, kubelet, etcd],
-            Role::Work => vec![containerd, kubelet],
-            Role::Images => vec![paths::IMAGE_STORAGE],
-        };
+    let (containerd, etcd, kubelet) = (&*directories.containerd, &*directories.etcd, &*directories.kubelet);
+    let directories = match role {
+        Role::Main => vec![containerd, kubelet, etcd],
+        Role::Work => vec![containerd, kubelet],
+        Role::Images => vec![paths::IMAGE_STORAGE],
+    };
     directories.into_iter().map(Into::into).collect()
 }
 

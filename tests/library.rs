@@ -9,10 +9,10 @@ use std::{
 use fmp::{
     Cluster, Files, Message,
     apply::{Options, Refusal},
-    core::observed::Fact,
+    core::{manifest::Unread, observed::Fact, upgrade::Route},
     doctor::Kind,
     observe::QuestionSet,
-    planner::Standing,
+    planner::{Standing, upgrade::Goal, verdict::Lacking},
     sim::scenario::lock_for_upgrade,
 };
 use tempfile::TempDir;
@@ -118,4 +118,26 @@ async fn an_upgrade_needs_room_for_the_programs_of_all_hops() {
     let obstacles = fmp::upgrade::obstacles(&cluster, &observed, &plan).await.unwrap().unwrap();
     assert!(matches!(&obstacles.lines[..], [line] if line.starts_with("work-1: the new programs need")), "{obstacles}");
     assert!(obstacles.stop_this_plan);
+}
+
+#[tokio::test]
+async fn the_pure_planner_and_every_run_come_to_the_verdict_of_the_program() {
+    let (_folder, files) = files();
+    let old = Cluster::open(files.clone()).unwrap();
+    fmp::apply::prepare(&old, None).await.unwrap().unwrap().carry_out(Options::default()).await.unwrap();
+    old.connections().unwrap().world.as_ref().unwrap().change(|world| world.deploy(1, 1)).await.unwrap();
+    fs::write(&files.file, CLUSTER.replace("1.29.15", "1.31.14")).unwrap();
+    let cluster = Cluster::open(files).unwrap();
+    let (mut observed, planned) = cluster.observe_and_plan(QuestionSet::Plan).await.unwrap();
+    assert_eq!((planned.standing(), &planned.verdict.lacking[..]), (Standing::Blocked, &[][..]));
+
+    let (route, unread) = (Route::new(cluster.spec(), cluster.lock()).unwrap(), Unread::default());
+    let goal = Goal::new(cluster.spec(), &route, &unread);
+    assert_eq!(goal.plan(&observed, &observed.details).unwrap(), planned);
+    let run = fmp::apply(cluster.spec(), cluster.lock(), &cluster.connections().unwrap().providers, Options::default());
+    assert_eq!(run.await.unwrap_err().to_string(), planned.verdict.upgrade.unwrap().to_string());
+
+    observed.details.risks = None;
+    let lacking = goal.plan(&observed, &observed.details).unwrap().verdict.lacking;
+    assert!(matches!(lacking[..], [Lacking::Workloads(_)]), "{lacking:?}");
 }

@@ -244,10 +244,16 @@ fn block_too_early_keys(sides: Sides<'_>, obstacles: Vec<safety::KeyObstacle>, d
 /// Blocks the restarts of a unit while it does not start on a node that has its wanted files.
 fn block_restarts_that_have_failed(sides: Sides<'_>, deltas: &mut [Delta]) {
     let desired = sides.desired;
-    let units = || desired.iter().filter_map(|(handle, id, resource)| Some((handle, id.scope.node()?, &*resource.unit()?.name)));
-    let is_written = |input: &Handle| !matches!(desired.resource(*input), Resource::File(_)) || deltas[input.index()] == Delta::InSync;
+    let units = || {
+        desired.iter().filter_map(|(handle, id, resource)| Some((handle, id.scope.node()?, &*resource.unit()?.name)))
+    };
+    let is_written = |input: &Handle| {
+        !matches!(desired.resource(*input), Resource::File(_)) || deltas[input.index()] == Delta::InSync
+    };
     let failing: BTreeMap<&str, &NodeName> = units()
-        .filter(|(handle, node, unit)| deltas[handle.index()] != Delta::InSync && safety::fails_unnoticed(sides.observed, node, unit))
+        .filter(|(handle, node, unit)| {
+            deltas[handle.index()] != Delta::InSync && safety::fails_unnoticed(sides.observed, node, unit)
+        })
         .filter(|(handle, ..)| desired.dependencies(*handle).iter().all(is_written))
         .map(|(_, node, unit)| (unit, node))
         .collect();

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
-use fmp_core::{NodeName, bundle::Kind, spec::Role};
+use fmp_core::{NodeName, bundle::Kind, role::CONTROL_PLANE};
 use serde_json::{Value, json};
 
 use super::{
@@ -24,9 +24,6 @@ const PORT: u16 = 8080;
 
 /// The label of the namespace, and of the pods of one group.
 const LABEL: &str = "fmp.io/accept";
-
-/// The key of the taint of main nodes.
-const MAIN_TAINT: &str = "node-role.kubernetes.io/control-plane";
 
 /// A pod that runs.
 struct Pod {
@@ -118,7 +115,7 @@ impl<'a> Probes<'a> {
         let taints =
             self.hosts.cluster.spec.nodes[node].taints.iter().filter_map(|taint| taint.split(['=', ':']).next());
         let tolerations: Vec<Value> =
-            taints.chain([MAIN_TAINT]).map(|key| json!({"key": key, "operator": "Exists"})).collect();
+            taints.chain([CONTROL_PLANE]).map(|key| json!({"key": key, "operator": "Exists"})).collect();
         let mut spec = json!({
             "affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [term]}}},
             "tolerations": tolerations,
@@ -209,8 +206,8 @@ async fn keep_files(hosts: &Hosts<'_>, class: &Value) -> Tried<String> {
     let listed = hosts.list(&["nodes"]).await?;
     let allowed: Vec<&str> =
         listed.iter().filter(|node| is_allowed(class, node)).map(|node| text(node, "/metadata/name")).collect();
-    let (class, has_works) = (text(class, "/metadata/name"), hosts.cluster.spec.of_role(Role::Work).next().is_some());
-    let nodes = hosts.nodes().filter(|(_, node)| node.role == Role::Work || node.takes_workloads || !has_works);
+    let class = text(class, "/metadata/name");
+    let nodes = hosts.nodes().filter(|(_, node)| hosts.cluster.spec.runs_applications(node));
     let nodes: Vec<&NodeName> = nodes.map(|(name, _)| name).filter(|name| allowed.contains(&name.as_str())).collect();
     if nodes.is_empty() {
         return Err(vec![format!("the class {class} allows no node for applications")]);
@@ -254,7 +251,7 @@ mod tests {
         let worker = "node-role.kubernetes.io/worker";
         let class = json!({"allowedTopologies": [{"matchLabelExpressions": [{"key": worker, "values": [""]}]}]});
         let node = |label: &str| json!({"metadata": {"labels": {label: ""}}});
-        assert!(is_allowed(&class, &node(worker)) && !is_allowed(&class, &node(MAIN_TAINT)));
-        assert!(is_allowed(&json!({}), &node(MAIN_TAINT)));
+        assert!(is_allowed(&class, &node(worker)) && !is_allowed(&class, &node(CONTROL_PLANE)));
+        assert!(is_allowed(&json!({}), &node(CONTROL_PLANE)));
     }
 }

@@ -76,7 +76,17 @@ impl<'a, 'o> Driver<'a, 'o> {
     ) -> Self {
         let run = Run::new(process::record_of_this_process(), options.approval).on_route(target.route);
         let run = if options.waits_for_api { run } else { run.without_api_retries() };
-        Self { target, providers, interrupts, options, run, planned: None, lease: None, warned: BTreeSet::new(), last: None }
+        Self {
+            target,
+            providers,
+            interrupts,
+            options,
+            run,
+            planned: None,
+            lease: None,
+            warned: BTreeSet::new(),
+            last: None,
+        }
     }
 
     pub(super) async fn run(mut self, first: Option<(Observed, Plan)>) -> Result<Report, ApplyError> {

@@ -7,11 +7,7 @@ use fmp_exec::run::earlier::still_running;
 use fmp_plan::{Plan, Standing, lint, upgrade::HopPlan};
 
 use super::{ApplyError, Approval, Event, Options, Report, RunEnd, record, saved::plan_to_carry_out};
-use crate::{
-    Cluster, Connections, Result,
-    observe::QuestionSet,
-    upgrade::Obstacles,
-};
+use crate::{Cluster, Connections, Result, observe::QuestionSet, upgrade::Obstacles};
 
 /// Why a plan is not carried out. Nothing was changed.
 #[derive(Debug)]

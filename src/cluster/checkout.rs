@@ -31,7 +31,8 @@ impl Cluster {
     /// The commit that the cluster records after a run from this checkout. Changes may still wait for the commit that is recorded
     /// now. So it stays until a checkout has it, supersedes it, or is in sync with the cluster.
     pub(crate) fn commit_to_record(&self, observed: &Observed, standing: Standing) -> Option<String> {
-        let is_current = standing == Standing::InSync || self.checkout(observed).unless_superseded(&self.spec, observed) == Checkout::Current;
+        let is_current = standing == Standing::InSync
+            || self.checkout(observed).unless_superseded(&self.spec, observed) == Checkout::Current;
         let own = is_current.then(|| git(self.folder(), &["rev-parse", "--verify", "HEAD"])).flatten();
         own.or_else(|| AppliedFile::commit(observed))
     }
@@ -39,7 +40,8 @@ impl Cluster {
     /// Whether the recorded commit is missing in the history of this checkout, so that other clones of it would count as old.
     pub(crate) fn has_other_history(&self, observed: &Observed) -> bool {
         AppliedFile::commit(observed).is_some_and(|applied| {
-            git(self.folder(), &["rev-parse", "--verify", "HEAD"]).is_some() && !is_ancestor(self.folder(), &applied, "HEAD")
+            git(self.folder(), &["rev-parse", "--verify", "HEAD"]).is_some()
+                && !is_ancestor(self.folder(), &applied, "HEAD")
         })
     }
 }
@@ -51,7 +53,8 @@ fn compare(folder: &Path, applied: &str) -> Checkout {
     if is_ancestor(folder, "HEAD", applied) {
         return Checkout::Old;
     }
-    let prints = |args: &[&str], wanted: &str| git(folder, args).is_some_and(|text| text.lines().any(|line| line == wanted));
+    let prints =
+        |args: &[&str], wanted: &str| git(folder, args).is_some_and(|text| text.lines().any(|line| line == wanted));
     // The oldest commits of a shallow clone still name their parents.
     let is_parent = || prints(&["log", "--max-parents=0", "--format=raw", "--no-color"], &format!("parent {applied}"));
     // A squash keeps the files. After an amend or a rebase, the branch remembers that it had the commit.
@@ -61,10 +64,13 @@ fn compare(folder: &Path, applied: &str) -> Checkout {
     };
     let is_rewritten = || {
         let branch = git(folder, &["symbolic-ref", "HEAD"]);
-        let moves = branch.and_then(|branch| git(folder, &["log", "--walk-reflogs", "--format=%H %gs", &branch])).unwrap_or_default();
+        let moves = branch
+            .and_then(|branch| git(folder, &["log", "--walk-reflogs", "--format=%H %gs", &branch]))
+            .unwrap_or_default();
         // A reset to another commit may have dropped it.
         let mut moves = moves.lines().filter_map(|line| line.split_once(' '));
-        let found = moves.find(|(commit, how)| *commit == applied || how.starts_with("reset:") || how.starts_with("branch:"));
+        let found =
+            moves.find(|(commit, how)| *commit == applied || how.starts_with("reset:") || how.starts_with("branch:"));
         found.is_some_and(|(commit, _)| commit == applied)
     };
     if is_parent() || is_squashed() || is_rewritten() {

@@ -15,7 +15,9 @@ use super::{Exit, cli::RestoreArgs, output};
 pub(crate) async fn run(cluster: &Cluster, args: &RestoreArgs) -> miette::Result<Exit> {
     let backup = fmp::restore::open(cluster, &args.backup, args.identity.as_deref()).await?;
     // The restore makes the same checks. They come first only to spare a person the question.
-    if !args.yes && let Err(refusal) = fmp::restore::check(&backup).await? {
+    if !args.yes
+        && let Err(refusal) = fmp::restore::check(&backup).await?
+    {
         return Ok(print_refusal(&refusal));
     }
     if !is_confirmed(cluster.spec(), &backup, args).await? {

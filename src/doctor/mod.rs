@@ -16,7 +16,6 @@ use fmp_plan::{Plan, doctor::diagnose_in_detail};
 
 use crate::{Cluster, Result, observe::QuestionSet};
 
-
 /// The result of [`doctor`]. Its text has a paragraph for each problem.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
@@ -71,4 +70,3 @@ impl fmt::Display for Diagnosis {
         writeln!(f, "{} errors, {} warnings", self.errors(), self.problems.len() - self.errors())
     }
 }
-

@@ -24,8 +24,7 @@ pub(super) fn times(cluster: &Cluster, observed: &Observed, plan: &Plan) -> Opti
     if plan.steps.is_empty() {
         return None;
     }
-    let case =
-        Case::new(cluster.spec.clone(), Arc::new(cluster.lock.clone())).ok()?;
+    let case = Case::new(cluster.spec.clone(), Arc::new(cluster.lock.clone())).ok()?;
     let case = case.keeping(cluster.unread_files().ok()?.clone()).with_checkout(cluster.checkout(observed));
     let (observed, steps) = (observed.clone(), plan.steps.clone());
     let (sender, receiver) = mpsc::channel();

@@ -153,7 +153,9 @@ async fn examine(Opened { cluster, backup, version }: &Opened<'_>) -> Result<Res
     let mut obstacles = obstacles::find(&cluster.spec, &observed, &backup.description, &origins);
     // Advice to reinstall hosts must not reach a person whose cluster is alive, or who has taken the wrong backup.
     let version = version.filter(|_| obstacles.is_empty());
-    obstacles.extend(version.and_then(|version| advice_for_restore(&cluster.spec, &observed, version)).map(|it| it.to_string()));
+    obstacles.extend(
+        version.and_then(|version| advice_for_restore(&cluster.spec, &observed, version)).map(|it| it.to_string()),
+    );
     if !obstacles.is_empty() {
         return Ok(Err(Refusal::Obstacles(obstacles)));
     }

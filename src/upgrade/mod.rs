@@ -3,25 +3,32 @@
 mod itinerary;
 mod system;
 
-use fmp_core::observed::Observation;
+use fmp_core::observed::{Fact, Observation};
 use fmp_plan::upgrade::HopPlan;
 pub use fmp_plan::verdict::Obstacles;
 pub use itinerary::{Itinerary, Leg, itinerary};
 pub use system::pending_updates;
 
-use crate::{Cluster, Result, observe::QuestionSet};
+use crate::{Cluster, Error, Result, observe::{self, QuestionSet}};
 
-/// Returns what would stop an upgrade. `None` if nothing would, or if no upgrade begins. Warnings are reported as notes.
+/// Returns what would stop an upgrade. `None` if nothing would, or if no upgrade begins. Asks the cluster for the facts that
+/// `observed` lacks, and reports warnings as notes. [`Cluster::observe_and_plan`] returns the whole verdict.
 ///
 /// # Errors
 /// The cluster can't be observed.
-#[deprecated(note = "`Cluster::observe_and_plan` returns the whole verdict")]
-pub async fn obstacles(cluster: &Cluster, _observed: &Observation, planned: &HopPlan) -> Result<Option<Obstacles>> {
-    let verdict = if planned.verdict.lacking.is_empty() {
-        planned.verdict.clone()
-    } else {
-        cluster.observe_and_plan(QuestionSet::Requirements).await?.1.verdict
-    };
+pub async fn obstacles(cluster: &Cluster, observed: &Observation, planned: &HopPlan) -> Result<Option<Obstacles>> {
+    let goal = cluster.goal()?.with_checkout(cluster.checkout(observed));
+    if !goal.is_before_hop(observed, planned) {
+        return Ok(None);
+    }
+    let (mut observed, checked) = (observed.clone(), cluster.observe(QuestionSet::Requirements).await?);
+    for (node, host) in &mut observed.observed.hosts {
+        if let (Fact::Known(host), Some(checked)) = (host, checked.host(node)) {
+            host.health.clone_from(&checked.health);
+        }
+    }
+    let planned = observe::plan(&cluster.connections()?.providers, goal, observed).await;
+    let (_, HopPlan { verdict, .. }) = planned.map_err(|cause| Error::no_plan(&cause))?;
     verdict.warnings.iter().for_each(|warning| cluster.note(warning));
     Ok(verdict.upgrade)
 }

@@ -44,7 +44,7 @@ use self::{
     recipe::Recipe,
     this_node::ThisNode,
 };
-pub use self::{error::LowerError, keys::encryption_keys, root::ROOT_FACTS};
+pub use self::{error::LowerError, keys::encryption_keys, objects::CONTROL_PLANE, root::ROOT_FACTS};
 /// The shell functions that find the DNS servers which pods on a host can use. The script has to run in the root directory.
 pub const RESOLVER: &str = include_str!("data/resolver.sh");
 

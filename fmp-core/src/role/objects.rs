@@ -40,7 +40,8 @@ pub(super) const HEALTH_ROLE: &str = "fmp:health";
 const PUBLIC_INFO_BINDING: &str = "system:public-info-viewer";
 
 /// The key of the label of main nodes, and of the taint [`MAIN_TAINT`].
-pub(super) const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
+#[doc(hidden)]
+pub const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
 
 /// The key of the label of work nodes.
 pub(super) const WORKER: &str = "node-role.kubernetes.io/worker";

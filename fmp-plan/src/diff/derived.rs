@@ -72,8 +72,10 @@ fn delta_that_keeps_nodes(sides: Sides<'_>, host: &HostView<'_>, wanted: &File) 
     };
     let Fact::Known(seen) = host.ask(|host| host.files.get(&*wanted.path)) else { return None };
     if host.lacks_text(wanted) {
-        let has_tables = sides.observed.api.known().is_some() && unnamed_nodes(sides.spec, sides.observed).next().is_none();
-        return (!has_tables).then(|| Delta::blocked(host.until_known(&wanted.path, "it may name a node without a table")));
+        let has_tables =
+            sides.observed.api.known().is_some() && unnamed_nodes(sides.spec, sides.observed).next().is_none();
+        return (!has_tables)
+            .then(|| Delta::blocked(host.until_known(&wanted.path, "it may name a node without a table")));
     }
     let text = seen.text.as_deref()?;
     let stay: BTreeSet<&str> = read(&wanted.content.text).iter().map(|named| named.address).collect();

@@ -147,7 +147,10 @@ pub(crate) struct Sides<'a> {
 impl<'a> Sides<'a> {
     /// The nodes whose hosts may exist and did not answer.
     fn silent_nodes(self) -> impl Iterator<Item = (&'a NodeName, &'a Node)> {
-        self.spec.nodes.iter().filter(move |(name, _)| matches!(self.observed.hosts.get(*name), Some(Fact::Unknown(_)) | None))
+        self.spec
+            .nodes
+            .iter()
+            .filter(move |(name, _)| matches!(self.observed.hosts.get(*name), Some(Fact::Unknown(_)) | None))
     }
 }
 
@@ -237,7 +240,9 @@ impl Work {
             Task::Chain(links) => links.iter().any(|(_, action)| matches!(action, Action::DrainNode { .. })),
             Task::One(_) | Task::Write(_) | Task::Trust(_) | Task::Issue(_) | Task::Install(_) => false,
         };
-        self.disrupts.iter().find_map(|what| if let Capability::Pods(node) = what { drains.then_some(node) } else { None })
+        self.disrupts
+            .iter()
+            .find_map(|what| if let Capability::Pods(node) = what { drains.then_some(node) } else { None })
     }
 
     fn with_reasons(mut self, why: impl IntoIterator<Item = Reason>) -> Self {

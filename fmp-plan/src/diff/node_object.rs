@@ -59,7 +59,12 @@ pub(super) fn uncordon_forgotten_nodes(sides: Sides<'_>, deltas: &mut [Delta]) {
         let Some(object) = find(key::NODE_OBJECT) else { continue };
         let kubelet = find(&key::unit("kubelet.service")).and_then(|kubelet| deltas[kubelet.index()].work());
         // The reboot comes with a later plan if something else changes on the node.
-        let changes = || sides.desired.iter().any(|(handle, id, _)| id.scope.node() == Some(&node) && deltas[handle.index()].work().is_some());
+        let changes = || {
+            sides
+                .desired
+                .iter()
+                .any(|(handle, id, _)| id.scope.node() == Some(&node) && deltas[handle.index()].work().is_some())
+        };
         if system::is_unfinished(sides, &node) && changes() {
             continue;
         }

@@ -47,7 +47,11 @@ pub(super) fn ids_for_new_nodes(sides: Sides<'_>, changing: &[Handle]) -> Vec<Ex
         let file = FileWrite { path: SHARE_NOTE.into(), mode: 0o644, content: text.digest, before: Before::Absent };
         let task = Task::One(Action::WriteFiles { files: vec![file], remove: Vec::new() });
         let work = Work::new(Verb::Create, task, vec![FactKey::Host { node: node.clone() }]).with_texts([text.clone()]);
-        Extra::new(Some(node), SHARE_ID, work.with_reasons([Reason::words("it mounts only the share that the other nodes use")]))
+        Extra::new(
+            Some(node),
+            SHARE_ID,
+            work.with_reasons([Reason::words("it mounts only the share that the other nodes use")]),
+        )
     };
     first_mounts(sides).filter(|(_, unit)| changing.binary_search(unit).is_ok()).map(write).collect()
 }
@@ -81,7 +85,9 @@ fn id_of_share(sides: Sides<'_>) -> Fact<&str> {
         (Some(_), _) if !ids.is_empty() => Fact::Unknown("all nodes see the same share".to_owned()),
         (Some(id), _) => Fact::Known(id),
         // A cluster without an API has no volumes yet.
-        (None, Some(node)) if sides.observed.api != Fact::Absent => Fact::Unknown(format!("{node} says which share it uses")),
+        (None, Some(node)) if sides.observed.api != Fact::Absent => {
+            Fact::Unknown(format!("{node} says which share it uses"))
+        }
         (None, _) => Fact::Absent,
     }
 }

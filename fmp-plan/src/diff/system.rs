@@ -159,7 +159,10 @@ fn work(
         return Err(format!("its package manager works there, and `fmp plan --deep` has asked it again: {unknown}"));
     }
     let has = |unit: &&str| sides.desired.find(&ResourceId::node(node, key::unit(unit))).is_some();
-    links.push(("reboot", Action::Reboot { units: INTERRUPTED_UNITS.into_iter().filter(has).map(Into::into).collect() }));
+    links.push((
+        "reboot",
+        Action::Reboot { units: INTERRUPTED_UNITS.into_iter().filter(has).map(Into::into).collect() },
+    ));
     if has(&KUBELET) && others != Others::Drain {
         let drain = Action::DrainNode { node: node.clone(), evict: safety::evictable(sides.spec, node) };
         links.splice(0..0, [("cordon", Action::CordonNode { node: node.clone() }), ("drain", drain)]);

@@ -2,9 +2,9 @@
 
 use fmp_core::{
     Digest, NodeName,
+    graph::Desired,
     observed::{Fact, Host, Observed},
     paths::key,
-    graph::Desired,
     resource::{File, Resource, ResourceId},
 };
 

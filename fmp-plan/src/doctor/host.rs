@@ -3,13 +3,12 @@
 use fmp_core::{
     Finding, NodeName, Severity,
     check::CLUSTER,
-    observed::{Fact, Host},
-    role::paths::unit::{BACKUP_TIMER, ENTRANCE, POLICIES, REGISTRY, ROOT, SHARE},
-    spec::{Role, Spec},
+    observed::{Fact, Host, UnitSeen},
+    paths::{REMOVABLE_UNITS, key, unit::SHARE},
 };
 
 use super::{Cluster, Fix, Kind, Problem, disk, unit_state, zombies};
-use crate::{Step, action::Action};
+use crate::{Plan, Step, action::Action, plan::Verb};
 
 pub(super) fn problems(cluster: &Cluster<'_>, name: &NodeName) -> Vec<Problem> {
     let mut found: Vec<Problem> = match cluster.observed.hosts.get(name) {
@@ -70,12 +69,11 @@ fn silent_host_problem(cluster: &Cluster<'_>, name: &NodeName, why: &str) -> Pro
 }
 
 fn stopped_unit_problems(cluster: &Cluster<'_>, name: &NodeName, host: &Host) -> Vec<Problem> {
-    let wanted = host.units.iter().filter(|(unit, _)| is_wanted(cluster.spec, name, unit));
-    let down = wanted.filter_map(|(unit, seen)| Some((unit, seen.known()?)));
+    let units = host.units.iter().filter_map(|(unit, seen)| Some((unit, seen.known()?)));
     // The unit of the share stays in this state for as long as it can't mount it.
     let is_mounting = |unit: &str, active: &str| unit == SHARE && active == "activating";
-    let down = down.filter(|(unit, seen)| seen.is_down() || !seen.condition || is_mounting(unit, &seen.active));
-    let problem = |(unit, seen): (&String, &fmp_core::observed::UnitSeen)| Problem {
+    let down = units.filter(|(unit, seen)| seen.is_down() || !seen.condition || is_mounting(unit, &seen.active));
+    let problem = |(unit, seen): (&String, &UnitSeen)| Problem {
         subject: name.to_string(),
         kind: Kind::UnitDown,
         severity: Severity::Error,
@@ -90,7 +88,7 @@ fn stopped_unit_problems(cluster: &Cluster<'_>, name: &NodeName, host: &Host) ->
         },
         fix: cluster.fix_unit(name, unit),
     };
-    down.map(problem).collect()
+    down.filter(|(unit, seen)| is_wanted(cluster.plan, name, unit, seen)).map(problem).collect()
 }
 
 /// Reports a share that is mounted and can't be used. Its unit stays active then.
@@ -107,19 +105,12 @@ pub(super) fn silent_share(cluster: &Cluster<'_>, name: &NodeName) -> Option<Pro
     })
 }
 
-/// Whether `cluster.toml` still wants a unit on the node `name`. A unit that was stopped on purpose is not a problem.
-fn is_wanted(spec: &Spec, name: &NodeName, unit: &str) -> bool {
-    let role = spec.nodes.get(name).map(|node| node.role);
-    match (unit, role) {
-        (BACKUP_TIMER, role) => role == Some(Role::Main) && spec.backup.is_some(),
-        (ENTRANCE, Some(Role::Main)) => spec.api_entrance.shared().is_some(),
-        (ENTRANCE, Some(Role::Work)) => spec.apps_entrance.shared().is_some(),
-        (ENTRANCE, _) => false,
-        (POLICIES, _) => spec.enforces_policies,
-        (REGISTRY, role) => role == Some(Role::Images),
-        (ROOT, _) => spec.nodes.get(name).is_some_and(|node| node.grows_root),
-        (SHARE, _) => spec.components.shared_volumes.is_some(),
-        _ => true,
+/// Whether a unit that does not run should run. FMP disables a unit that it stops for good.
+fn is_wanted(plan: &Plan, name: &NodeName, unit: &str, seen: &UnitSeen) -> bool {
+    let id = format!("{name}/{}", key::unit(unit));
+    match plan.changes.iter().find(|change| change.id == id) {
+        Some(change) => change.verb != Verb::Remove,
+        None => !REMOVABLE_UNITS.contains(&unit) || seen.enabled == "enabled" || plan.waiting.iter().any(|item| item.what == id),
     }
 }
 

@@ -223,7 +223,9 @@ impl fmt::Display for Fix {
                 let more = if more == 0 { String::new() } else { format!(" and {more} more") };
                 write!(f, "`fmp apply` fixes it: {}{more}", named.join(", "))
             }
-            Self::Waits(until) if until.ends_with("it is switched off") => f.write_str("the host is off; switch it on, then run `fmp apply`"),
+            Self::Waits(until) if until.ends_with("it is switched off") => {
+                f.write_str("the host is off; switch it on, then run `fmp apply`")
+            }
             Self::Waits(until) => write!(f, "`fmp apply` fixes it as soon as {until}"),
             Self::Hand(what) => f.write_str(what),
         }

@@ -20,7 +20,8 @@ pub(crate) fn destinations<'a>(
         (spec.runs_applications(other) || !spec.runs_applications(own)) && other.taints.iter().all(is_tolerated)
     };
     let own = table(spec, name);
-    let others = spec.nodes.iter().filter(move |(other, node)| *other != name && own.is_some_and(|own| admits(own, node)));
+    let others =
+        spec.nodes.iter().filter(move |(other, node)| *other != name && own.is_some_and(|own| admits(own, node)));
     let seen = others.filter_map(|(other, _)| Some((other, observed.api.known()?.nodes.get(other.as_str())?)));
     seen.filter(|(_, seen)| !seen.kubelet_version.is_empty())
 }
@@ -31,8 +32,14 @@ pub(crate) fn destinations<'a>(
 /// # Errors
 /// Returns the condition to wait for.
 #[doc(hidden)]
-pub fn permit_drain(spec: &Spec, observed: &Observed, node: &NodeName, leaving: &[&NodeName]) -> Result<Option<String>, String> {
-    let takes_pods = |(other, seen): (&NodeName, &NodeSeen)| seen.ready && !seen.unschedulable && !leaving.contains(&other);
+pub fn permit_drain(
+    spec: &Spec,
+    observed: &Observed,
+    node: &NodeName,
+    leaving: &[&NodeName],
+) -> Result<Option<String>, String> {
+    let takes_pods =
+        |(other, seen): (&NodeName, &NodeSeen)| seen.ready && !seen.unschedulable && !leaving.contains(&other);
     let mut others = destinations(spec, observed, node).peekable();
     if others.peek().is_none() || others.any(takes_pods) { Ok(None) } else { permit_last_drain(spec, observed, node) }
 }

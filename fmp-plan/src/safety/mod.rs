@@ -163,7 +163,11 @@ fn consent(capability: &Capability, node: &NodeName) -> Option<String> {
 /// Returns the consent to an outage of `node`, or what to wait for without it.
 pub(crate) fn outage(spec: &Spec, node: &NodeName, until: &str) -> Result<String, String> {
     let consent = format!("outage {node}");
-    if spec.consents.contains(&consent) { Ok(consent) } else { Err(format!("{until}, or cluster.toml says `consent = [\"{consent}\"]`")) }
+    if spec.consents.contains(&consent) {
+        Ok(consent)
+    } else {
+        Err(format!("{until}, or cluster.toml says `consent = [\"{consent}\"]`"))
+    }
 }
 
 /// Counts the apiservers for a step that takes some of them away. Another apiserver must answer meanwhile, but an

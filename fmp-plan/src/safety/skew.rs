@@ -18,7 +18,12 @@ use fmp_core::{
     spec::{Role, Spec},
 };
 
-use crate::{diff::{NOT_ASKED, wanted_file}, fact::FactKey, plan::Waiting, safety};
+use crate::{
+    diff::{NOT_ASKED, wanted_file},
+    fact::FactKey,
+    plan::Waiting,
+    safety,
+};
 
 /// A program of Kubernetes whose version upstream's policy restricts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

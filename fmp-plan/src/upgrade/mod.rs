@@ -21,11 +21,11 @@ pub(crate) use self::position::next_hops;
 pub use self::restore::{RestoreAdvice, advice_for_restore};
 use crate::{
     Inputs, Plan, Standing,
-    verdict::{self, Checkout, Verdict},
     diff::Release,
     dry_run,
     plan::Note,
     safety::{EtcdReleases, begins_minor_upgrade},
+    verdict::{self, Checkout, Verdict},
 };
 
 const SUBJECT_OF_NOTES: &str = "upgrade";
@@ -123,7 +123,8 @@ impl<'a> Goal<'a> {
     #[doc(hidden)]
     pub fn draft(self, observed: &Observed, details: &Details, lower: Lower<'_>) -> Result<HopPlan, LowerError> {
         let checkout = self.checkout.unless_superseded(self.spec, observed);
-        let mut planned = Goal { unread: &checkout.unread(self.unread, observed), ..self }.next_plan(observed, details, lower)?;
+        let mut planned =
+            Goal { unread: &checkout.unread(self.unread, observed), ..self }.next_plan(observed, details, lower)?;
         planned.plan.consents.extend(verdict::consents(self.spec, &planned));
         checkout.guard(self.spec, observed, &mut planned);
         Ok(planned)
@@ -150,15 +151,20 @@ impl<'a> Goal<'a> {
             // A cluster may be one minor version older than the first hop.
             let begins_hop =
                 hop > reached || (hop == 0 && !self.route.is_direct() && begins_minor_upgrade(&spec, observed));
-            let lacking = if plan.standing() == Standing::InSync { Vec::new() } else { verdict::lacking_texts(desired, observed) };
+            let lacking = if plan.standing() == Standing::InSync {
+                Vec::new()
+            } else {
+                verdict::lacking_texts(desired, observed)
+            };
             Ok(HopPlan { hop, begins_hop, plan, verdict: Verdict { lacking, ..Verdict::default() } })
         };
         let Some(next_hop) = hops.get(reached + 1).filter(|_| is_complete) else { return plan_for(reached) };
         // The plan for the present hop would undo what an interrupted run has prepared for the next one, such as a drain.
-        let prepared = match position::is_delivered(self.spec, next_hop, observed).then(|| plan_for(reached + 1)).transpose()? {
-            Some(next) if next.plan.waiting.is_empty() => return Ok(next),
-            other => other,
-        };
+        let prepared =
+            match position::is_delivered(self.spec, next_hop, observed).then(|| plan_for(reached + 1)).transpose()? {
+                Some(next) if next.plan.waiting.is_empty() => return Ok(next),
+                other => other,
+            };
         let present = plan_for(reached)?;
         if !present.plan.steps.is_empty() {
             return Ok(present);

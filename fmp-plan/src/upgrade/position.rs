@@ -98,7 +98,9 @@ pub(super) fn is_reached_by(hop: &Hop, plan: &Plan) -> bool {
 
 fn may_have_control_plane(spec: &Spec, observed: &Observed) -> bool {
     spec.mains().any(|(main, _)| match observed.hosts.get(main) {
-        Some(Fact::Known(host)) => Part::ControlPlane.services().iter().any(|program| paths_of(host, program).next().is_some()),
+        Some(Fact::Known(host)) => {
+            Part::ControlPlane.services().iter().any(|program| paths_of(host, program).next().is_some())
+        }
         Some(Fact::Absent) => false,
         Some(Fact::Unknown(_)) | None => true,
     })

@@ -36,7 +36,9 @@ pub fn advice_for_restore(spec: &Spec, observed: &Observed, backup: KubeVersion)
         let lag_of_mains = u16::from(installed.is_some_and(|newest| newest.minor >= backup.minor));
         let is_unfit = |node: &&NodeName| {
             [(Part::ControlPlane, lag_of_mains), (Part::Nodes, MOST_MINORS_BEHIND)].into_iter().any(|(part, lag)| {
-                versions_on(observed, node, part).iter().any(|own| !(own.minor..=own.minor + lag).contains(&version.minor))
+                versions_on(observed, node, part)
+                    .iter()
+                    .any(|own| !(own.minor..=own.minor + lag).contains(&version.minor))
             })
         };
         spec.nodes.keys().filter(is_unfit).cloned().collect()
@@ -46,14 +48,20 @@ pub fn advice_for_restore(spec: &Spec, observed: &Observed, backup: KubeVersion)
         return None;
     }
     let choices = [backup].into_iter().chain(installed).chain(versions(Part::Nodes).max()).filter(reads_backup);
-    let (version, reinstall) = choices.map(|version| (version, unfit_for(version))).min_by_key(|(_, hosts)| hosts.len())?;
+    let (version, reinstall) =
+        choices.map(|version| (version, unfit_for(version))).min_by_key(|(_, hosts)| hosts.len())?;
     Some(RestoreAdvice { backup, version: (version.minor != spec.kubernetes.minor).then_some(version), reinstall })
 }
 
 impl fmt::Display for RestoreAdvice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { backup, version, reinstall } = self;
-        write!(f, "the backup is of Kubernetes {backup}, so only 1.{} and 1.{} can start it:", backup.minor, backup.minor + 1)?;
+        write!(
+            f,
+            "the backup is of Kubernetes {backup}, so only 1.{} and 1.{} can start it:",
+            backup.minor,
+            backup.minor + 1
+        )?;
         if let Some(version) = version {
             write!(f, "\n  write {version} into cluster.toml, and run `fmp bundle build --update`")?;
         }

@@ -41,7 +41,9 @@ impl Checkout {
             return Cow::Borrowed(unread);
         }
         let commit = applied_commit(observed);
-        let until = format!("git shows that this checkout has {commit}: clone the whole history, or run `git fetch --unshallow`");
+        let until = format!(
+            "git shows that this checkout has {commit}: clone the whole history, or run `git fetch --unshallow`"
+        );
         Cow::Owned(unread.clone().until_newer(until))
     }
 
@@ -57,7 +59,8 @@ impl Checkout {
                 applied_commit(observed)
             )),
             Self::Old => {
-                let way_out = short_commit(observed).map(|commit| format!("; or give up its changes with `consent = [\"supersede {commit}\"]`"));
+                let way_out = short_commit(observed)
+                    .map(|commit| format!("; or give up its changes with `consent = [\"supersede {commit}\"]`"));
                 plan.hold(&format!(
                     "this checkout has {}: get it with `git pull`; to go back, revert it with `git revert`{}",
                     applied_commit(observed),

@@ -9,7 +9,10 @@ mod requirements;
 mod upgrade;
 mod workloads;
 
-use std::{collections::{BTreeMap, BTreeSet}, fmt};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use fmp_core::{
     Finding, NodeName,
@@ -19,8 +22,8 @@ use fmp_core::{
     role::LowerError,
 };
 
-pub use self::{checkout::Checkout, requirements::unfit, upgrade::Obstacles};
 pub(crate) use self::workloads::consents;
+pub use self::{checkout::Checkout, requirements::unfit, upgrade::Obstacles};
 use crate::{
     Action,
     diff::HostView,
@@ -64,7 +67,9 @@ pub enum Lacking {
 impl Verdict {
     /// Whether the plan must not be carried out.
     pub fn refuses(&self) -> bool {
-        !self.unfit.is_empty() || self.is_checkout_old || self.upgrade.as_ref().is_some_and(|upgrade| upgrade.stop_this_plan)
+        !self.unfit.is_empty()
+            || self.is_checkout_old
+            || self.upgrade.as_ref().is_some_and(|upgrade| upgrade.stop_this_plan)
     }
 }
 
@@ -119,7 +124,13 @@ impl Goal<'_> {
     ///
     /// # Errors
     /// The errors of `lower`.
-    pub fn judge(self, mut planned: HopPlan, observed: &Observed, details: &Details, lower: Lower<'_>) -> Result<HopPlan, LowerError> {
+    pub fn judge(
+        self,
+        mut planned: HopPlan,
+        observed: &Observed,
+        details: &Details,
+        lower: Lower<'_>,
+    ) -> Result<HopPlan, LowerError> {
         let begins = upgrade::begins(self, observed, &planned);
         let mut verdict = std::mem::take(&mut planned.verdict);
         verdict.unfit = unfit(self.spec, observed);
@@ -131,7 +142,8 @@ impl Goal<'_> {
             lines.extend(upgrade::problems(self.spec, observed, details, &planned.plan));
             let of_drains = workloads::obstacles(self.spec, observed, details, &self.spec.nodes.keys().collect());
             lines.extend(of_drains.iter().map(|line| format!("cluster: {line}")));
-            verdict.upgrade = (!lines.is_empty()).then_some(Obstacles { to: self.spec.kubernetes, lines, stop_this_plan });
+            verdict.upgrade =
+                (!lines.is_empty()).then_some(Obstacles { to: self.spec.kubernetes, lines, stop_this_plan });
             verdict.warnings.extend(workloads::clients_of_removed_apis(self.spec, details));
         } else {
             // A drain that fails leaves its node as it was, and the same plan may remove the obstacle.

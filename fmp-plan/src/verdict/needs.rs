@@ -27,7 +27,12 @@ const REMOVED_APIS: [(&str, u16, &str, u16); 4] = [
 const FREE_PART_OF_DISK: u64 = 10;
 
 /// Returns a line for each need that is not met.
-pub(super) fn unmet(goal: Goal<'_>, observed: &Observed, planned: &HopPlan, lower: Lower<'_>) -> Result<Vec<String>, LowerError> {
+pub(super) fn unmet(
+    goal: Goal<'_>,
+    observed: &Observed,
+    planned: &HopPlan,
+    lower: Lower<'_>,
+) -> Result<Vec<String>, LowerError> {
     let (route, target) = (goal.route, goal.spec.kubernetes);
     let is_refused = planned.plan.steps.is_empty();
     let mut lines = Vec::from_iter(missing_versions(observed, is_refused, route.hops()[0].kubelets, target));
@@ -59,12 +64,7 @@ pub(super) fn unmet(goal: Goal<'_>, observed: &Observed, planned: &HopPlan, lowe
 }
 
 /// Says how to get a bundle for the whole upgrade, if the plan `is_refused` because the `oldest` version in the bundle is too new.
-fn missing_versions(
-    observed: &Observed,
-    is_refused: bool,
-    oldest: KubeVersion,
-    target: KubeVersion,
-) -> Option<String> {
+fn missing_versions(observed: &Observed, is_refused: bool, oldest: KubeVersion, target: KubeVersion) -> Option<String> {
     let nodes = observed.api.known()?.nodes.values();
     let from: KubeVersion = nodes.filter_map(|node| node.kubelet_version.parse().ok()).min()?;
     (is_refused && from.minor + 1 < oldest.minor).then(|| {

@@ -25,7 +25,14 @@ pub fn unfit(spec: &Spec, observed: &Observed) -> Vec<Finding> {
     let is_new_cluster = spec.nodes.keys().all(|name| is_absent(name.as_str()));
     let concerns_new_host = |finding: &Finding| match finding.subject.as_str() {
         check::CLUSTER => (!new.is_empty() || is_new_cluster) && !known.contains(finding),
-        node => is_absent(node) || observed.hosts.get(node).and_then(Fact::known).is_some_and(|host| is_new(host) && is_shown(host, finding)),
+        node => {
+            is_absent(node)
+                || observed
+                    .hosts
+                    .get(node)
+                    .and_then(Fact::known)
+                    .is_some_and(|host| is_new(host) && is_shown(host, finding))
+        }
     };
     let findings = check::all(spec, observed).into_iter();
     findings.filter(|finding| finding.severity == Severity::Error && concerns_new_host(finding)).collect()

@@ -81,4 +81,3 @@ fn stops_upgrade(problem: &Problem) -> bool {
     ];
     stops.contains(&problem.kind) && !matches!(problem.fix, Fix::Apply(_))
 }
-

@@ -10,7 +10,12 @@ use fmp_core::{
 };
 
 use super::{Lacking, drained_nodes};
-use crate::{action::Evict, diff::NOT_ASKED, safety, upgrade::{HopPlan, hop_of}};
+use crate::{
+    action::Evict,
+    diff::NOT_ASKED,
+    safety,
+    upgrade::{HopPlan, hop_of},
+};
 
 /// How many pods are named in one line.
 const MAX_NAMED_PODS: usize = 5;
@@ -42,7 +47,12 @@ pub(super) fn clients_of_removed_apis(spec: &Spec, details: &Details) -> Vec<Str
 }
 
 /// Returns a line for each thing that would stop the drain of one of the nodes in `drained`.
-pub(super) fn obstacles(spec: &Spec, observed: &Observed, details: &Details, drained: &BTreeSet<&NodeName>) -> Vec<String> {
+pub(super) fn obstacles(
+    spec: &Spec,
+    observed: &Observed,
+    details: &Details,
+    drained: &BTreeSet<&NodeName>,
+) -> Vec<String> {
     let risks = match details.risks.as_ref().filter(|_| !drained.is_empty()) {
         Some(Fact::Known(risks)) => risks,
         Some(Fact::Unknown(why)) => return vec![format!("the disruption budgets are not known: {why}")],
@@ -65,7 +75,8 @@ fn refusal(spec: &Spec, observed: &Observed, budget: &BudgetUse, drained: &BTree
         return None;
     }
     let has_destination = |node| {
-        safety::destinations(spec, observed, node).any(|(_, seen)| !seen.unschedulable || seen.labels.contains_key(CORDONED))
+        safety::destinations(spec, observed, node)
+            .any(|(_, seen)| !seen.unschedulable || seen.labels.contains_key(CORDONED))
     };
     match (&budget.overlaps, budget.allowed) {
         (Some(other), _) => Some(format!("shares pods with {other}, and no such pod can be evicted; change a selector")),

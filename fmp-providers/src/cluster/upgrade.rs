@@ -33,7 +33,13 @@ pub(crate) async fn risks(mains: &[Main<'_>], to: Option<KubeVersion>) -> Result
 }
 
 async fn risks_of_drains(mains: &[Main<'_>]) -> Result<UpgradeRisks, String> {
-    let questions = [PROBE, &get("pods", "pods --all-namespaces", PODS), &webhooks::questions(), &workloads::questions_about_budgets()].concat();
+    let questions = [
+        PROBE,
+        &get("pods", "pods --all-namespaces", PODS),
+        &webhooks::questions(),
+        &workloads::questions_about_budgets(),
+    ]
+    .concat();
     let mut best = Err("there is no main to ask".to_owned());
     for main in mains {
         let answer = ask(main, questions.clone()).await.and_then(|answers| {

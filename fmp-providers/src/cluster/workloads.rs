@@ -101,7 +101,9 @@ struct BudgetState<'a> {
 
 impl<'a> BudgetState<'a> {
     fn read(line: &'a str) -> Option<Self> {
-        let [name, allowed, expected, healthy, policy, budget] = line.splitn(6, '|').collect::<Vec<_>>()[..] else { return None };
+        let [name, allowed, expected, healthy, policy, budget] = line.splitn(6, '|').collect::<Vec<_>>()[..] else {
+            return None;
+        };
         let [allowed, expected, healthy] = [allowed, expected, healthy].map(|word| word.parse().unwrap_or_default());
         let (budget, mut used) = (Budget::read(budget)?, BudgetUse::default());
         (used.allowed, used.lacks_pods) = (allowed, healthy < expected);

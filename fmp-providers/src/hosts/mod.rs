@@ -33,6 +33,7 @@ pub use apply::{
     restore::{EtcdOrigin, Restore},
 };
 use fmp_bundle::Store;
+pub use fmp_core::observed::UpgradeRisks;
 use fmp_core::{
     Digest, KubeVersion, NodeName,
     check::{TrialResults, Trials},
@@ -43,7 +44,6 @@ use fmp_core::{
     profile::Directories,
     resource::{Check, Object},
 };
-pub use fmp_core::observed::UpgradeRisks;
 pub use fmp_exec::run::earlier::Fenced;
 use fmp_exec::{
     Applied, Context, Failure, Provider, Questions, Task, Watched, canary::NodeCheck, provider::LeaseStore,

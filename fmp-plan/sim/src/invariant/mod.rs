@@ -202,7 +202,8 @@ impl Violation {
             | Self::KeyLeft { .. }
             | Self::WatchesEarlierEtcd { .. }
             | Self::NotConverged(_)
-            | Self::NotTold(_) | Self::Harmed(_) => false,
+            | Self::NotTold(_)
+            | Self::Harmed(_) => false,
         }
     }
 }

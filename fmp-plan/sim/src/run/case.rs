@@ -60,7 +60,16 @@ impl Case {
         let safety_questions =
             [judge::questions_for(&questions, &spec, &[]), without_files(judge::questions_of_birth(&questions, &spec))];
         let unread = Unread::default();
-        Ok(Self { spec, route, lock, unread, checkout: Checkout::Current, questions, safety_questions, lowered: Mutex::default() })
+        Ok(Self {
+            spec,
+            route,
+            lock,
+            unread,
+            checkout: Checkout::Current,
+            questions,
+            safety_questions,
+            lowered: Mutex::default(),
+        })
     }
 
     /// Adds files in folders of manifests that contained no object. Plans then do not delete objects that these files may have

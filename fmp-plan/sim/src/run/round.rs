@@ -100,7 +100,11 @@ impl Simulation {
     pub(super) fn plan_round(&mut self, mut process: Process, observed: Box<Observed>, seen: world::Standing) {
         let seen_ms = self.now.saturating_sub(2 * latency::HALF_OBSERVATION_MS);
         self.counts.plans += 1;
-        let planned = if self.asks_for_verdict { self.case.plan_with_verdict(&observed, &self.world) } else { self.case.plan_hop(&observed) };
+        let planned = if self.asks_for_verdict {
+            self.case.plan_with_verdict(&observed, &self.world)
+        } else {
+            self.case.plan_hop(&observed)
+        };
         let plan = match planned {
             Ok(planned) if planned.verdict.refuses() => {
                 process.lease.iter().for_each(|lease| self.world.release_lease(lease.record()));

@@ -56,6 +56,14 @@ pub(super) fn with_releases_for(mut lock: Lock, kubernetes: KubeVersion) -> Lock
 pub(super) fn add_programs(lock: &mut Lock, names: &[&str], version: &str) {
     for name in names.iter().filter_map(|name| name.parse().ok()) {
         let (digest, version) = (Digest::of(format!("{name} {version}")), version.to_owned());
-        lock.insert(Entry { name, version, digest, size: SIZE, kind: Kind::Binary, source: SourceKind::Go, manifest: None });
+        lock.insert(Entry {
+            name,
+            version,
+            digest,
+            size: SIZE,
+            kind: Kind::Binary,
+            source: SourceKind::Go,
+            manifest: None,
+        });
     }
 }

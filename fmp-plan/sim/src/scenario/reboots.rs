@@ -8,7 +8,7 @@ use fmp_core::{
 };
 
 use super::{
-    stories::{node, plan, trace_text},
+    stories::{node, plan, play_until_trace_has, trace_text},
     upgrades::{NODES, apply, count_in_trace, upgrade},
 };
 use crate::{Case, Simulation, run::RoundEnd};
@@ -60,4 +60,26 @@ fn no_host_follows_one_that_does_not_work_after_its_reboot() {
         apply(&mut sim);
         assert_eq!(sim.world.nodes_with_bad_programs().len(), 1, "{}", trace_text(&sim));
     }
+}
+
+#[test]
+fn a_later_run_finishes_an_interrupted_update_outside_the_window() {
+    let mut sim = with_updates("1.29.15", |maintenance| maintenance.window = Window::parse("02:00-03:00 UTC"));
+    sim.world.pass_s(26 * 3600 - sim.world.now() % 86_400);
+    sim.begin_in(0);
+    play_until_trace_has(&mut sim, "host: main-1/system/update");
+    sim.active_controllers().into_iter().for_each(|who| sim.kill(who));
+    sim.world.pass_s(2 * 3600);
+    assert!(matches!(apply(&mut sim), RoundEnd::Blocked(_)), "{}", trace_text(&sim));
+    assert_eq!((count_in_trace(&sim, "/system/reboot is done"), sim.standing().away), (1, 0), "{}", trace_text(&sim));
+}
+
+#[test]
+fn one_work_node_takes_pods_however_many_may_be_away() {
+    let mut sim = with_updates("1.29.15", |maintenance| maintenance.max_unavailable = Some(7));
+    sim.begin_in(0);
+    while sim.tick() {
+        assert!(!sim.world.is_closed_to_pods(), "{}", trace_text(&sim));
+    }
+    assert_eq!(sim.ended().pop(), Some(RoundEnd::InSync), "{}", trace_text(&sim));
 }

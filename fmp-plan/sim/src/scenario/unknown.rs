@@ -11,7 +11,10 @@ use fmp_core::{
     observed::{Api, Fact, Host, Observed},
     spec,
 };
-use fmp_plan::{Action, Plan, Step, plan::{Reason, Verb}};
+use fmp_plan::{
+    Action, Plan, Step,
+    plan::{Reason, Verb},
+};
 
 use super::{Catalog, Shape, stories::node};
 use crate::{Case, World, fault::FileEdit, testing::LOCK};
@@ -75,7 +78,9 @@ fn of_host(mut host: Host) -> Removals<Host> {
 fn removals(seen: &Observed) -> Removals<Observed> {
     let mut all = Removals::<Observed>::new();
     let of_hosts: Removals<Host> = seen.hosts.values().filter_map(Fact::known).cloned().flat_map(of_host).collect();
-    for ((what, remove), one) in of_hosts.into_iter().zip(seen.hosts.keys().cycle().flat_map(|one| [Some(one), None, None])) {
+    for ((what, remove), one) in
+        of_hosts.into_iter().zip(seen.hosts.keys().cycle().flat_map(|one| [Some(one), None, None]))
+    {
         let remove = std::rc::Rc::new(remove);
         for nodes in one.map(|one| vec![one.clone()]).into_iter().chain([seen.hosts.keys().cloned().collect()]) {
             let (name, remove) = (
@@ -122,7 +127,9 @@ fn new_risk(full: &Plan, less: &Plan) -> Option<String> {
     let new = new.find(|change| change.verb != Verb::Restart && !change.id.contains("/image/") || waits(&change.id));
     let has_new_runtime = full.changes.iter().any(|change| change.reasons.contains(&Reason::NewRuntime));
     let needs_drain = |step: &&Step| match &step.action {
-        Action::RestartUnit { unit, .. } => &**unit == "kubelet.service" || has_new_runtime && &**unit == "containerd.service",
+        Action::RestartUnit { unit, .. } => {
+            &**unit == "kubelet.service" || has_new_runtime && &**unit == "containerd.service"
+        }
         action => matches!(action, Action::Reboot { .. } | Action::StopUnits { .. } | Action::DeleteNode { .. }),
     };
     let mut undrained = less.steps.iter().filter(needs_drain).filter(|step| is_planned(step.id.as_str()));

@@ -1,12 +1,14 @@
 //! Tests how upgrades end: with bad programs, with hosts that hang, without an API, and across many versions.
 
-use std::sync::Arc;
+use std::{cell::RefCell, sync::Arc};
 
 use fmp_core::{
+    manifest::Unread,
+    observed::Details,
     paths::unit::{APISERVER, CONTAINERD, KUBELET},
     upgrade::Route,
 };
-use fmp_plan::{Action, upgrade::describe};
+use fmp_plan::{Action, upgrade::{Goal, describe}};
 
 use super::{
     Shape, lock_for_upgrade,
@@ -200,4 +202,20 @@ fn containerd_2_starts_only_on_drained_nodes_although_the_kubelet_stays() {
         assert!(at("kubelet.service/drain is done") < at("containerd.service begins"));
         assert!(at("containerd.service is done") < at("kubelet.service/uncordon begins"));
     }
+}
+
+#[test]
+fn no_hop_is_planned_twice_for_one_observation() {
+    let mut sim = upgrade("1.29.15", "1.31.14");
+    sim.begin_in(0);
+    play_until_trace_has(&mut sim, "artifact/kube-apiserver is done");
+    sim.world.set_reachable(&node("work-02"), false);
+    let (observed, unread, planned) = (sim.world.observe(&sim.case.questions), Unread::default(), RefCell::new(Vec::new()));
+    let goal = Goal::new(&sim.case.spec, &sim.case.route, &unread);
+    let lower = |hop, spec: &_| {
+        planned.borrow_mut().push(hop);
+        goal.lower(&observed)(hop, spec)
+    };
+    assert_eq!(goal.draft(&observed, &Details::default(), &lower).unwrap().hop, 1);
+    assert_eq!(planned.take(), [1, 0]);
 }

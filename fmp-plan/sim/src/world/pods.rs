@@ -190,7 +190,8 @@ impl World {
             let guarded = set.pods.iter().filter(|pod| pod.runs.is_some() || ready < set.least);
             for node in guarded.filter_map(|pod| pod.node.as_ref()) {
                 let budget = risks.budgets.entry(format!("default/set-{at}")).or_default();
-                (budget.allowed, budget.lacks_pods) = (count_as_u32(ready.saturating_sub(set.least)), ready < set.pods.len());
+                (budget.allowed, budget.lacks_pods) =
+                    (count_as_u32(ready.saturating_sub(set.least)), ready < set.pods.len());
                 *budget.pods.entry(node.to_string()).or_default() += 1;
             }
         }

@@ -4,7 +4,11 @@ use std::sync::Arc;
 
 use fmp_core::{
     observed::{Fact, Host, Pin, UnitSeen},
-    role::paths::{key, unit::{ETCD, KUBELET}, unit_file},
+    role::paths::{
+        key,
+        unit::{ETCD, KUBELET},
+        unit_file,
+    },
     spec::Spec,
 };
 

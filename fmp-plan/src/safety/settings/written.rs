@@ -33,7 +33,9 @@ pub(super) fn unread_files(spec: &Spec, desired: &Desired, observed: &Observed) 
     let unread = |(path, role): (String, Option<Role>)| {
         let (mut equal, mut differing, mut lacking) = (0, 0, None);
         for (name, _) in spec.nodes.iter().filter(|(_, node)| role.is_none_or(|role| node.role == role)) {
-            let (host, Some(wanted)) = (HostView::new(observed, name), wanted_file(desired, name, &path)) else { continue };
+            let (host, Some(wanted)) = (HostView::new(observed, name), wanted_file(desired, name, &path)) else {
+                continue;
+            };
             match host.text(wanted) {
                 Fact::Known(text) if *text == *wanted.content.text => equal += 1,
                 Fact::Known(_) | Fact::Unknown(_) => differing += 1,
@@ -42,7 +44,8 @@ pub(super) fn unread_files(spec: &Spec, desired: &Desired, observed: &Observed) 
             lacking = lacking.or_else(|| host.lacks_text(wanted).then_some(name));
         }
         let node = lacking.filter(|_| differing >= equal)?;
-        let until = format!("an observation has the text of {path} on {node}, which shows whether the change needs a consent");
+        let until =
+            format!("an observation has the text of {path} on {node}, which shows whether the change needs a consent");
         Some(Waiting { what: "cluster.toml".to_owned(), until, node: None })
     };
     files().filter_map(unread).collect()

@@ -83,10 +83,12 @@ impl Files {
             return Ok(case.clone());
         }
         let output = CHART.replace("RELEASE", &self.release.to_string());
-        let folder = chart::parse(&Release::new("default", ""), "chart", [&output; 2]).map_err(|bad| SetupError::File(format!("{bad:?}")))?;
+        let folder = chart::parse(&Release::new("default", ""), "chart", [&output; 2])
+            .map_err(|bad| SetupError::File(format!("{bad:?}")))?;
         let beside = Beside { manifests: Manifests::default().with("chart", folder.objects), ..Beside::default() };
         let text = format!("{}{TABLES}source = '{}.example.org:/export'\n", self.shape.file(), self.server);
-        let spec = spec::parse_with("cluster.toml", &text, &catalog.profiles, &beside).map_err(|problems| SetupError::File(format!("{problems:?}")))?;
+        let spec = spec::parse_with("cluster.toml", &text, &catalog.profiles, &beside)
+            .map_err(|problems| SetupError::File(format!("{problems:?}")))?;
         let mut old = Lock::parse(&catalog.lock).map_err(|error| SetupError::Lock(error.to_string()))?;
         lock::add_programs(&mut old, &["age", host_program::NAME], &host_program::VERSION.to_string());
         let lock = lock::lock_through(&old, &self.stops, spec.kubernetes);

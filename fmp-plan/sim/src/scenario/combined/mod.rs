@@ -49,7 +49,13 @@ enum Turn {
 }
 
 /// Plays the story of a seed.
-pub(super) fn play(catalog: &mut Catalog, seed: u64, drawn: &Drawn, swarm: Arc<Swarm>, trace: Trace) -> Result<SimulationResult, SetupError> {
+pub(super) fn play(
+    catalog: &mut Catalog,
+    seed: u64,
+    drawn: &Drawn,
+    swarm: Arc<Swarm>,
+    trace: Trace,
+) -> Result<SimulationResult, SetupError> {
     let mut stream = Stream::new(seed, "story");
     let first = Files::first(drawn.shape.clone());
     let from = first.case(catalog)?.spec.kubernetes;
@@ -213,7 +219,12 @@ fn back_up(world: &World, spec: &Spec) -> Option<SavedCluster> {
     spec.mains().find_map(|(main, _)| world.back_up(main))
 }
 
-fn restore(catalog: &mut Catalog, mut sim: Simulation, mut files: Files, saved: &SavedCluster) -> Result<SimulationResult, SetupError> {
+fn restore(
+    catalog: &mut Catalog,
+    mut sim: Simulation,
+    mut files: Files,
+    saved: &SavedCluster,
+) -> Result<SimulationResult, SetupError> {
     let mains: Vec<NodeName> = sim.case.spec.mains().map(|(main, _)| main.clone()).collect();
     mains.iter().for_each(|main| sim.world.replace_machine(main));
     let backup = saved.kubernetes().unwrap_or(sim.case.spec.kubernetes);
@@ -221,7 +232,9 @@ fn restore(catalog: &mut Catalog, mut sim: Simulation, mut files: Files, saved: 
     if let Some(first) = advice(&sim) {
         sim.note(|| first.to_string());
         first.reinstall.iter().for_each(|node| sim.world.replace_machine(node));
-        first.version.inspect(|version| files.shape = Shape { kubernetes: known_version(version.minor), ..files.shape });
+        first
+            .version
+            .inspect(|version| files.shape = Shape { kubernetes: known_version(version.minor), ..files.shape });
         sim.want(files.case(catalog)?);
     }
     if let Some(again) = advice(&sim) {
@@ -230,7 +243,8 @@ fn restore(catalog: &mut Catalog, mut sim: Simulation, mut files: Files, saved: 
     sim.world.restore(saved, "restored", &mains);
     sim.last_fault_ms = Some(sim.now_ms());
     let mut started = None;
-    let end = play::play_until_converged(&mut sim, &mut |sim| started = started.or_else(|| sim.world.newest_apiserver()));
+    let end =
+        play::play_until_converged(&mut sim, &mut |sim| started = started.or_else(|| sim.world.newest_apiserver()));
     if let Some(started) = started.filter(|started| !(backup.minor..=backup.minor + 1).contains(&started.minor)) {
         sim.record_violation(Violation::Harmed(format!("{started} started the data of {backup}")));
     }
