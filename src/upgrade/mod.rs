@@ -9,7 +9,10 @@ pub use fmp_plan::verdict::Obstacles;
 pub use itinerary::{Itinerary, Leg, itinerary};
 pub use system::pending_updates;
 
-use crate::{Cluster, Error, Result, observe::{self, QuestionSet}};
+use crate::{
+    Cluster, Error, Result,
+    observe::{self, QuestionSet},
+};
 
 /// Returns what would stop an upgrade. `None` if nothing would, or if no upgrade begins. Asks the cluster for the facts that
 /// `observed` lacks, and reports warnings as notes. [`Cluster::observe_and_plan`] returns the whole verdict.

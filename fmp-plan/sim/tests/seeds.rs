@@ -85,7 +85,7 @@ const FORMER_ROUTE_FAILURES: [u64; 3] = [6548, 13456, 17205];
 
 /// Seeds in which a main leaves:
 ///
-/// - 611, 3153: Its machine was off when the plan was made, and came back just before its member was removed.
+/// - 611, 3153: Its member was removed because its machine was off. The machine came back with its data.
 /// - The others: A unit of its node was down, so it could not be drained.
 const FORMER_DAY_TWO_FAILURES: [u64; 5] = [611, 1_669, 2_100, 2_237, 3_153];
 

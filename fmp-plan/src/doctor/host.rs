@@ -110,7 +110,11 @@ fn is_wanted(plan: &Plan, name: &NodeName, unit: &str, seen: &UnitSeen) -> bool 
     let id = format!("{name}/{}", key::unit(unit));
     match plan.changes.iter().find(|change| change.id == id) {
         Some(change) => change.verb != Verb::Remove,
-        None => !REMOVABLE_UNITS.contains(&unit) || seen.enabled == "enabled" || plan.waiting.iter().any(|item| item.what == id),
+        None => {
+            !REMOVABLE_UNITS.contains(&unit)
+                || seen.enabled == "enabled"
+                || plan.waiting.iter().any(|item| item.what == id)
+        }
     }
 }
 

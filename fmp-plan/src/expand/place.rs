@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use fmp_core::{
     NodeName,
     graph::{Desired, Handle},
+    paths::unit::KUBELET,
     resource::{Check, Resource, Scope},
     spec::Role,
 };
@@ -284,6 +285,8 @@ fn check_after_action(node: &NodeName, action: &Action) -> Option<Check> {
         }
         // `Unit(ETCD)` occurs when the member of a leaving main is started again to restore the quorum.
         Awaits::Voter | Awaits::Unit(safety::ETCD) => Some(Check::EtcdHealthy { node: node() }),
-        Awaits::Unit(_) | Awaits::Nothing => None,
+        Awaits::Unit(KUBELET) => Some(Check::NodeReady { node: node() }),
+        Awaits::Unit(unit) => Some(Check::UnitActive { node: node(), unit: Arc::from(unit) }),
+        Awaits::Nothing => None,
     }
 }

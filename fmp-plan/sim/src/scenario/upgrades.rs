@@ -8,7 +8,10 @@ use fmp_core::{
     paths::unit::{APISERVER, CONTAINERD, KUBELET},
     upgrade::Route,
 };
-use fmp_plan::{Action, upgrade::{Goal, describe}};
+use fmp_plan::{
+    Action,
+    upgrade::{Goal, describe},
+};
 
 use super::{
     Shape, lock_for_upgrade,
@@ -210,7 +213,8 @@ fn no_hop_is_planned_twice_for_one_observation() {
     sim.begin_in(0);
     play_until_trace_has(&mut sim, "artifact/kube-apiserver is done");
     sim.world.set_reachable(&node("work-02"), false);
-    let (observed, unread, planned) = (sim.world.observe(&sim.case.questions), Unread::default(), RefCell::new(Vec::new()));
+    let (observed, unread, planned) =
+        (sim.world.observe(&sim.case.questions), Unread::default(), RefCell::new(Vec::new()));
     let goal = Goal::new(&sim.case.spec, &sim.case.route, &unread);
     let lower = |hop, spec: &_| {
         planned.borrow_mut().push(hop);

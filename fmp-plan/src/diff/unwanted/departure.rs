@@ -2,13 +2,15 @@
 //!
 //! The order is: evict the pods, stop the units, remove the etcd member, delete the Node, delete the keys. The member and the
 //! Node are removed only if the machine can no longer act: its units are stopped, or it is off, wiped, or destroyed according
-//! to a consent. The exception is an etcd member that answers: it is removed while it runs, and then stops by itself.
+//! to a consent. The exception is an etcd member that answers: it is removed while it runs, and then stops by itself. A machine
+//! that is off is switched on first if it has a member, since it could come back with its data at any moment.
 
 use std::{collections::BTreeSet, sync::Arc};
 
 use fmp_core::{
     NodeName,
     observed::{EtcdMember, Fact, Host, NodeSeen},
+    paths::unit::{BALANCER, CONTAINERD, FLANNELD, KUBELET},
     resource::Holding,
     spec::{Node, Spec},
 };
@@ -21,7 +23,7 @@ use crate::{
     action::{Action, Evict, MemberBefore},
     fact::FactKey,
     plan::{Note, Reason, Verb},
-    safety,
+    safety, updates,
 };
 
 /// A node under `[retired]` in `cluster.toml`.
@@ -64,6 +66,11 @@ impl<'a> Departure<'a> {
             Ok(MachineState::Runs(units)) => units,
             Ok(MachineState::Gone) => {
                 check_machine_is_gone(object, member.as_ref())?;
+                if member.is_some() && self.sides.observed.is_off(self.name) && !self.sides.spec.is_destroyed(self.name)
+                {
+                    let why = "its member of etcd has to learn that it leaves; the consent `destroyed` leaves it off";
+                    return Ok(vec![("retire/on", Action::StartMachine, why)]);
+                }
                 Vec::new()
             }
             // The machine is gone or belongs to another cluster, and nothing of it is left in this cluster.
@@ -74,7 +81,10 @@ impl<'a> Departure<'a> {
             self.check_member_removal(member)?;
         }
         let mut links = match object {
-            Some(object) if !units.is_empty() => self.eviction_steps(object, &units)?,
+            Some(object) if !units.is_empty() => match self.eviction_steps(object, &units) {
+                Ok(steps) => steps,
+                Err(until) => return Some(self.start_steps()).filter(|steps| !steps.is_empty()).ok_or(until),
+            },
             Some(_) | None => Vec::new(),
         };
         links.extend(stop_steps(units, member));
@@ -154,7 +164,7 @@ impl<'a> Departure<'a> {
     fn eviction_steps(self, object: &NodeSeen, units: &[Arc<str>]) -> Result<Vec<DepartureStep>, String> {
         let evict = safety::evictable(self.sides.spec, self.name);
         let is_stopped = !units.iter().any(|unit| &**unit == "kubelet.service");
-        let is_drained = is_stopped && object.unschedulable;
+        let is_drained = is_stopped && object.unschedulable || updates::is_drained(self.sides.observed, self.name);
         match (object.ready, evict) {
             (false, Evict::Replaceable) if !is_drained => Err(format!(
                 "its Node is Ready, so that its pods can go elsewhere; to lose them, agree in cluster.toml with \
@@ -169,6 +179,23 @@ impl<'a> Departure<'a> {
                 Ok(cordon.into_iter().chain([("retire/drain", drain, "its pods go where they can stay")]).collect())
             }
         }
+    }
+
+    /// The steps that start the stopped units without which the node is not Ready.
+    fn start_steps(self) -> Vec<DepartureStep> {
+        let is_stopped = |unit: &str| {
+            let mut own = self.host().into_iter().flat_map(Host::own_units);
+            own.any(|(own, seen)| own == unit && seen.known().is_some_and(|seen| seen.active == "inactive"))
+        };
+        let why = "its pods can leave only while it is Ready; the consent `evict` gives them up instead";
+        let units = [
+            ("retire/balancer", BALANCER),
+            ("retire/containerd", CONTAINERD),
+            ("retire/flanneld", FLANNELD),
+            ("retire/kubelet", KUBELET),
+        ];
+        let stopped = units.into_iter().filter(|(_, unit)| is_stopped(unit));
+        stopped.map(|(name, unit)| (name, Action::StartUnit { unit: unit.into() }, why)).collect()
     }
 
     /// The step that starts the node's etcd member again if etcd has no quorum. With this vote etcd may get a quorum, which it
