@@ -61,7 +61,8 @@ fn the_page_about_network_policies_shows_the_examples() {
 fn every_problem_has_its_row() {
     let told: BTreeSet<&str> = rows().into_iter().flat_map(|row| quoted(row[0])).collect();
     let source = read("fmp-plan/src/doctor/mod.rs");
-    let words = source.lines().filter_map(|line| line.trim().strip_prefix("Self::")?.split('"').nth(1));
+    let words =
+        source.lines().filter_map(|line| line.trim().strip_prefix("Self::")?.split_once(" => \"")?.1.split('"').next());
     assert_eq!(told, words.collect());
     assert!(told.contains(Kind::EvictionBlocked.as_str()), "the list of problems could not be read");
 }

@@ -62,7 +62,7 @@ pub async fn apply(
     let target = TargetState { spec, route: &route, questions: &questions };
     let driver = Driver::new(target, providers, &interrupts, &mut options);
     tokio::select! {
-        report = driver.run(first) => report,
+        report = Box::pin(driver.run(first)) => report,
         () = interrupts.wait_for_request_between_plans(&mut requests) => Err(ApplyError::Stopped),
     }
 }

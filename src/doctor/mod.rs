@@ -65,7 +65,7 @@ impl fmt::Display for Diagnosis {
             };
             writeln!(f, "{subject}: {word}: {}: {what}", kind.as_str())?;
             evidence.iter().try_for_each(|line| writeln!(f, "  seen: {line}"))?;
-            writeln!(f, "  likely cause: {cause}\n  fix: {}", fix)?;
+            writeln!(f, "  likely cause: {cause}\n  fix: {fix}")?;
         }
         writeln!(f, "{} errors, {} warnings", self.errors(), self.problems.len() - self.errors())
     }

@@ -54,7 +54,13 @@ impl Lab {
     pub(crate) fn on_bare_hosts(file: &str) -> Self {
         let spec = parsed(file);
         let lock = lock_at(&spec.kubernetes.to_string());
-        let world = MemoryWorld::new(Setup::of(&spec));
+        let mut setup = Setup::of(&spec);
+        // This profile does not allow the simulator's Debian.
+        if spec.profile.name == "fmp-23.12" {
+            let host = &mut setup.machine;
+            (host.os_id, host.os_version, host.os_name) = ("ubuntu".into(), "22.04".into(), "Ubuntu 22.04".into());
+        }
+        let world = MemoryWorld::new(setup);
         Self { spec, lock, world }
     }
 

@@ -89,6 +89,9 @@ const FORMER_ROUTE_FAILURES: [u64; 3] = [6548, 13456, 17205];
 /// - The others: A unit of its node was down, so it could not be drained.
 const FORMER_DAY_TWO_FAILURES: [u64; 5] = [611, 1_669, 2_100, 2_237, 3_153];
 
+/// 1065: A run was killed during a reboot. The next run uncordoned the node although it could not mount the share.
+const FORMER_COMBINED_FAILURES: [u64; 1] = [1_065];
+
 #[test]
 fn a_seed_always_gives_the_same_run() {
     for seed in 1..20 {
@@ -116,6 +119,7 @@ fn seeds_that_once_failed_succeed() {
     let later = FORMER_UPKEEP_FAILURES.map(|seed| (Deck::Upkeep, seed));
     let later = later.into_iter().chain(FORMER_ROUTE_FAILURES.map(|seed| (Deck::Route, seed)));
     let later = later.chain(FORMER_DAY_TWO_FAILURES.map(|seed| (Deck::DayTwo, seed)));
+    let later = later.chain(FORMER_COMBINED_FAILURES.map(|seed| (Deck::Combined, seed)));
     for (deck, seed) in FORMER_FAILURES.map(|seed| (Deck::First, seed)).into_iter().chain(later) {
         let report = scenario::run_of(deck, &mut catalog, seed).unwrap();
         assert_eq!(report.violations, [], "{deck:?} {seed}");

@@ -16,6 +16,7 @@ use crate::{
     action::Action,
     fact::FactKey,
     plan::{Reason, Verb},
+    safety, updates,
 };
 
 pub(super) fn node_delta(observed: &Observed, name: &NodeName, wanted: &NodeObject) -> Delta {
@@ -58,20 +59,28 @@ pub(super) fn uncordon_forgotten_nodes(sides: Sides<'_>, deltas: &mut [Delta]) {
         let find = |key: &str| sides.desired.find(&ResourceId::node(&node, key));
         let Some(object) = find(key::NODE_OBJECT) else { continue };
         let kubelet = find(&key::unit("kubelet.service")).and_then(|kubelet| deltas[kubelet.index()].work());
-        // The reboot comes with a later plan if something else changes on the node.
-        let changes = || {
-            sides
-                .desired
-                .iter()
-                .any(|(handle, id, _)| id.scope.node() == Some(&node) && deltas[handle.index()].work().is_some())
-        };
-        if system::is_unfinished(sides, &node) && changes() {
+        if stays_cordoned(sides, deltas, &node) {
             continue;
         }
         if !matches!(kubelet.map(|work| &work.task), Some(Task::Unit { pods: Pods::Leave(_), .. })) {
             add_uncordon_step(&node, &mut deltas[object.index()]);
         }
     }
+}
+
+/// Whether a later plan uncordons a drained node: after its reboot, which waits for its other changes, or when all its units run.
+fn stays_cordoned(sides: Sides<'_>, deltas: &[Delta], node: &NodeName) -> bool {
+    let mut changing = sides
+        .desired
+        .iter()
+        .filter(|(handle, id, _)| id.scope.node() == Some(node) && deltas[handle.index()].work().is_some());
+    if system::is_unfinished(sides, node) {
+        return changing.next().is_some();
+    }
+    updates::is_drained(sides.observed, node)
+        && changing
+            .filter_map(|(.., resource)| resource.unit())
+            .any(|unit| safety::has_not_started(sides.observed, node, &unit.name))
 }
 
 /// Uncordons nodes whose drain was not finished and can't go on with this plan. FMP has changed nothing else on them, so the

@@ -46,7 +46,7 @@ pub(crate) use foreign::foreign;
 pub(crate) use keys::{KeyObstacle, KeyVerdict, facts_about_keys, judge_keys, needed_by_secrets, running_keys};
 pub(crate) use lasting::judge as judge_settings;
 pub use nodes::evictable;
-pub(crate) use nodes::{Nodes, eviction_agreed, fails_unnoticed, max_unavailable};
+pub(crate) use nodes::{Nodes, eviction_agreed, fails_unnoticed, has_not_started, max_unavailable};
 pub(crate) use quorum::owner;
 pub(crate) use skew::{Versions, kubelet_version, versions_used};
 pub use skew::{begins_minor_upgrade, broken_skew};

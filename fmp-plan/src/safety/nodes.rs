@@ -38,11 +38,16 @@ pub(crate) fn eviction_agreed(spec: &Spec, action: &Action) -> Option<String> {
     eviction_consent(spec, node).cloned()
 }
 
+/// Whether systemd has tried to start `unit` on `node`, without success so far.
+pub(crate) fn has_not_started(observed: &Observed, node: &NodeName, unit: &str) -> bool {
+    let seen = observed.host(node).and_then(|host| host.units.get(unit)?.known());
+    seen.is_some_and(|seen| matches!(seen.active.as_str(), "activating" | "failed"))
+}
+
 /// Whether `unit` can't start on `node` and no other rule counts that: the Node stays Ready without it. The same restart would
 /// then hurt one more node with each run.
 pub(crate) fn fails_unnoticed(observed: &Observed, node: &NodeName, unit: &str) -> bool {
-    let seen = observed.host(node).and_then(|host| host.units.get(unit)?.known());
-    seen.is_some_and(|seen| matches!(seen.active.as_str(), "activating" | "failed"))
+    has_not_started(observed, node, unit)
         && ![APISERVER, ETCD].contains(&unit)
         && observed.api.known().and_then(|api| api.nodes.get(node.as_str())).is_some_and(|seen| seen.ready)
 }

@@ -14,7 +14,7 @@ use fmp_core::{
     },
     os::Need,
     profile::Profiles,
-    resource::{KeyKind, KeyNumber, Object, Resource, ResourceId, Scope},
+    resource::{KeyKind, KeyNumber, Object, Resource, ResourceId},
     role::{self, Lowered},
     spec::{self, KeySet, Keys, Role, Spec},
 };
@@ -275,35 +275,21 @@ impl Lab {
     pub(crate) fn want(&mut self, kubernetes: &str) {
         let count = |role| u16::try_from(self.spec.nodes.values().filter(|node| node.role == role).count()).unwrap();
         let mains = u8::try_from(count(Role::Main)).unwrap();
-        let (spec, before) = (spec_at(kubernetes, mains, count(Role::Work), &[]), self.lowered().desired);
+        let spec = spec_at(kubernetes, mains, count(Role::Work), &[]);
         (self.spec, self.lock) = (spec, lock_at(kubernetes));
-        self.observe_again(&before);
+        self.observe_again();
     }
 
     /// Edits `cluster.toml` by `change`. The hosts keep the files of the earlier `cluster.toml`, and the observation
     /// has the text of each file that now differs.
     pub(crate) fn rewrite(&mut self, change: impl FnOnce(&mut Spec)) {
-        let before = self.lowered().desired;
         change(&mut self.spec);
-        self.observe_again(&before);
+        self.observe_again();
     }
 
-    /// Answers the new questions for hosts that have the resources `before`.
-    fn observe_again(&mut self, before: &fmp_core::graph::Desired) {
-        let asked = Self::of(self.spec.clone(), self.lock.clone());
-        self.add_questions_of(&asked.seen);
-        let after = asked.lowered().desired;
-        for (_, id, resource) in before.iter() {
-            let (Scope::Node(name), Resource::File(file)) = (&id.scope, resource) else { continue };
-            let wanted = after.find(id).map(|handle| after.resource(handle));
-            let is_same = matches!(wanted, Some(Resource::File(wanted)) if wanted.content == file.content);
-            if let Some(Fact::Known(host)) = self.seen.hosts.get_mut(name)
-                && let Some(Fact::Known(seen)) = host.files.get_mut(&*file.path)
-                && !is_same
-            {
-                seen.text.get_or_insert_with(|| file.content.text.to_string());
-            }
-        }
+    /// Answers the questions that are new after a change of `cluster.toml`.
+    fn observe_again(&mut self) {
+        self.add_questions_of(&Self::of(self.spec.clone(), self.lock.clone()).seen);
     }
 
     /// Adds the paths and units that `asked` has answers for, and that this observation lacks. They are added as absent.
@@ -459,7 +445,10 @@ impl Lab {
     /// Changes the content of a file on a host. No process has read the new content yet.
     pub(crate) fn edit_beneath(&mut self, name: &str, path: &str) {
         match self.host(name).files.get_mut(path) {
-            Some(Fact::Known(file)) => file.digest = Some(Digest::of("edited")),
+            Some(Fact::Known(file)) => {
+                file.digest = Some(Digest::of("edited"));
+                file.text.iter_mut().for_each(|text| text.push_str("# edited\n"));
+            }
             other => panic!("{name}: {path}: {other:?}"),
         }
     }

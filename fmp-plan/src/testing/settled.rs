@@ -78,7 +78,13 @@ fn add_resource_to_host(host: &mut Host, name: &NodeName, resource: &Resource) {
     };
     match resource {
         Resource::Artifact(artifact) => put(&artifact.path, Some(artifact.digest), 0o755),
-        Resource::File(file) => put(&file.path, Some(file.content.digest), file.mode),
+        Resource::File(file) => {
+            put(&file.path, Some(file.content.digest), file.mode);
+            // A host sends a text only if it differs. A test can change the wanted text at any time.
+            if let Some(Fact::Known(seen)) = host.files.get_mut(&*file.path) {
+                seen.text = Some(file.content.text.to_string());
+            }
+        }
         Resource::Certificate(wanted) => {
             put(&wanted.path, Some(Digest::of(&*wanted.path)), 0o644);
             put(&wanted.key_path, None, 0o600);

@@ -234,4 +234,37 @@ mod tests {
         check(&by("\"operator\":\"Exists\""), 1);
         check(&by("\"operator\":\"DoesNotExist\""), 2);
     }
+
+    /// The lists are answers of Kubernetes 1.34.3. The expected pods are those whose eviction it refused.
+    #[test]
+    fn a_budget_holds_the_pods_that_the_api_does_not_evict() {
+        let pods = r#"default|work-1|Running|False||{"app":"broken"}
+default|work-1|Running|True||{"app":"db"}
+default|work-1|Running|True||{"app":"half"}
+default|work-2|Running|False||{"app":"half"}
+default|work-1|Running|False||{"app":"lenient"}
+default|work-1|Pending|False||{"app":"new"}
+default|work-1|Running|True||{"app":"twice"}
+default|work-2|Running|True||{"app":"twice"}
+default|work-1|Running|True||{"app":"web"}
+default|work-2|Running|True||{"app":"web"}"#;
+        let budgets = r#"broken|0|1|0||default|1|{"matchLabels":{"app":"broken"}}
+db|0|1|1||default|1|{"matchLabels":{"app":"db"}}
+half|0|2|1||default|1|{"matchLabels":{"app":"half"}}
+lenient|0|1|0|AlwaysAllow|default|1|{"matchLabels":{"app":"lenient"}}
+new|0|1|0||default|1|{"matchLabels":{"app":"new"}}
+twice|1|2|2||default|1|{"matchLabels":{"app":"twice"}}
+twice-too|1|2|2||default|1|{"matchLabels":{"app":"twice"}}
+unused|0|0|0||default|1|{"matchLabels":{"app":"unused"}}
+web|1|2|2||default|1|{"matchLabels":{"app":"web"}}"#;
+        let held = |pods| -> Vec<String> {
+            let tight =
+                uses(pods, budgets).unwrap().into_iter().filter(|(_, it)| it.allowed == 0 || it.overlaps.is_some());
+            tight
+                .map(|(name, it)| it.pods.keys().fold(name.replace("default/", ""), |text, node| text + " " + node))
+                .collect()
+        };
+        assert_eq!(held(Some(pods)), ["broken work-1", "db work-1", "half work-1", "twice work-1 work-2"]);
+        assert_eq!(held(None), ["broken", "db", "half", "lenient", "new"], "unknown pods may be held");
+    }
 }

@@ -305,6 +305,11 @@ impl Invariants {
         self.newest_lease_epoch = self.newest_lease_epoch.max(epoch);
     }
 
+    /// Notes that all runs have ended and all mains are lost, with their leases. Epochs may begin again.
+    pub(crate) fn forget_lease_epochs(&mut self) {
+        self.newest_lease_epoch = 0;
+    }
+
     /// The newest epoch of a run that has taken the lease, if it is newer than `epoch`.
     pub(crate) fn epoch_of_newer_lease(&self, epoch: u64) -> Option<u64> {
         (epoch < self.newest_lease_epoch).then_some(self.newest_lease_epoch)

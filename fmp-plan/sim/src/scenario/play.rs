@@ -250,9 +250,9 @@ pub(super) fn add_user_changes(world: &mut World, drawn: &Drawn, (deck, seed): (
 }
 
 /// Lets most hosts wait for an update or for a reboot.
-pub(super) fn publish_updates(world: &mut World, case: &Case, seed: u64) {
+pub(super) fn publish_updates<'a>(world: &mut World, nodes: impl Iterator<Item = &'a NodeName>, seed: u64) {
     let mut stream = Stream::new(seed, "updates");
-    for node in case.spec.nodes.keys() {
+    for node in nodes {
         match stream.below(5) {
             0 | 1 => world.require_reboot(node),
             2 | 3 => ["libc6", "openssl"].iter().for_each(|package| world.publish_update(node, package, "2")),
@@ -263,7 +263,7 @@ pub(super) fn publish_updates(world: &mut World, case: &Case, seed: u64) {
 
 /// Publishes updates, and returns the case that allows them and reboots, for half of the work nodes at a time.
 fn add_updates(world: &mut World, case: &Case, seed: u64) -> Result<Arc<Case>, SetupError> {
-    publish_updates(world, case, seed);
+    publish_updates(world, case.spec.nodes.keys(), seed);
     let mut spec = case.spec.clone();
     (spec.maintenance.reboots, spec.maintenance.security_updates) = (true, true);
     spec.maintenance.max_unavailable = u16::try_from(spec.workers().count().div_ceil(2)).ok();

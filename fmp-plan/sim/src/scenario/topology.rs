@@ -300,7 +300,7 @@ impl Drawn {
         };
         let kind = if kubernetes == shape.kubernetes { Kind::Change } else { Kind::Upgrade };
         let works = shape.works + u8::from(stream.chance(200));
-        Self { kind, then: Shape { kubernetes, works, ..shape.clone() }, shape, replaced: None }
+        Self { kind, then: Shape { works, kubernetes, ..shape.clone() }, shape, replaced: None }
     }
 
     /// Draws a cluster with so few mains that some accidents affect all of them. The cluster is complete or is being installed.

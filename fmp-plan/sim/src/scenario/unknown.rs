@@ -30,7 +30,7 @@ fn unknown<T>() -> Fact<T> {
 }
 
 fn known<T>(fact: Option<&mut Fact<T>>) -> Option<&mut T> {
-    if let Some(Fact::Known(value)) = fact { Some(value) } else { None }
+    if let Fact::Known(value) = fact? { Some(value) } else { None }
 }
 
 /// Adds one removal for each entry of the map that `map` selects.
@@ -40,7 +40,8 @@ fn add_entries<T: 'static, K: Ord + Clone + std::fmt::Display + 'static, V: 'sta
     map: fn(&mut T) -> &mut BTreeMap<K, V>,
     remove: fn(&mut V),
 ) {
-    for key in map(example).keys().cloned() {
+    for key in map(example).keys() {
+        let key = key.clone();
         removals.insert(
             format!("{what} {key}"),
             Box::new(move |whole| map(whole).get_mut(&key).into_iter().for_each(remove)),

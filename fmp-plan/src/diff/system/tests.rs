@@ -136,7 +136,7 @@ fn the_bundle_updates_older_packages_and_brings_their_new_dependencies() {
 
 #[test]
 fn the_machine_with_the_images_reboots_without_a_drain_and_before_all_drains() {
-    let mut lab = Lab::pulling(3, 1);
+    let mut lab = Lab::pulling(3, 2);
     report(&mut lab, &["images-1"], "reboot marked\n");
     assert_eq!(ids(&sound_plan(&lab)), ["images-1/system/reboot"]);
     report(&mut lab, &["work-1"], "reboot marked\n");

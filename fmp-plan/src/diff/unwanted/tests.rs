@@ -146,15 +146,20 @@ fn an_interrupted_departure_continues() {
 }
 
 #[test]
-fn enabled_units_of_a_leaving_node_are_stopped_even_if_they_are_inactive() {
-    let mut lab = lab_with_leaving_work_node();
-    for unit in lab.host("work-2").units.values_mut() {
-        if let Fact::Known(unit) = unit {
-            "inactive".clone_into(&mut unit.active);
+fn a_leaving_node_that_is_not_ready_gets_its_stopped_units_started_or_needs_a_consent() {
+    let with_units = |state: &str| {
+        let mut lab = lab_with_leaving_work_node();
+        for unit in lab.host("work-2").units.values_mut() {
+            if let Fact::Known(unit) = unit {
+                state.clone_into(&mut unit.active);
+            }
         }
-    }
-    lab.api().nodes.get_mut("work-2").unwrap().ready = false;
-    let until = waits(&lab.plan(), "work-2").map(str::to_owned).unwrap();
+        lab.api().nodes.get_mut("work-2").unwrap().ready = false;
+        lab
+    };
+    let mut lab = with_units("inactive");
+    check_chain(&linted_plan(&lab), "work-2", &["balancer", "containerd", "flanneld", "kubelet"]);
+    let until = waits(&with_units("failed").plan(), "work-2").map(str::to_owned).unwrap();
     assert!(until.starts_with("its Node is Ready, so that its pods can go elsewhere"), "{until}");
     lab.agree("evict work-2");
     check_chain(&linted_plan(&lab), "work-2", &["stop", "delete", "keys"]);
@@ -228,6 +233,18 @@ fn a_healthy_main_leaves_only_after_its_replacement_has_a_vote() {
     lab.etcd().remove(&url(4));
     lab.clear("main-4");
     assert_eq!(waits(&lab.plan(), "main-5"), Some("main-4 has its vote"));
+}
+
+#[test]
+fn a_leaving_main_that_is_off_is_switched_on_unless_it_is_destroyed() {
+    let mut lab = lab_with_leaving_mains(&["main-5"]);
+    lab.silence("main-5");
+    lab.member(5).healthy = Fact::Known(false);
+    lab.api().nodes.get_mut("main-5").unwrap().ready = false;
+    lab.seen.machines = Fact::Known([(node("main-5"), Machine { running: false, kind: None })].into());
+    assert_eq!(departure_steps(&linted_plan(&lab), "main-5"), ["on"]);
+    lab.agree("destroyed main-5");
+    check_chain(&linted_plan(&lab), "main-5", &["member", "delete"]);
 }
 
 #[test]

@@ -265,6 +265,8 @@ fn free_settings_cause_no_restart_and_rolling_settings_do() {
             match change {
                 Change::Free(_) => assert!(!restarts, "{path}: {:#?}", plan.steps),
                 Change::Rolling(_) => assert!(restarts, "{path}: {:#?}", plan.steps),
+                // This cluster has no shared volumes.
+                Change::Fixed { .. } if *path == "cluster.name" => {}
                 other => panic!("{path}: {other:?}"),
             }
         }

@@ -48,7 +48,9 @@ pub(super) fn unread_files(spec: &Spec, desired: &Desired, observed: &Observed) 
             format!("an observation has the text of {path} on {node}, which shows whether the change needs a consent");
         Some(Waiting { what: "cluster.toml".to_owned(), until, node: None })
     };
-    files().filter_map(unread).collect()
+    // The balancer's file shows only the port of a virtual IP.
+    let may_show = |path: &str| path != BALANCER_CONFIG || spec.api_entrance.shared().is_some();
+    files().filter(|(path, _)| may_show(path)).filter_map(unread).collect()
 }
 
 /// The place of a setting's value in a file that several hosts have.

@@ -31,7 +31,8 @@ use crate::{
 enum Hindrance {
     /// FMP can't connect to a host.
     Silent(NodeName),
-    /// A person has cordoned a work node.
+    /// A person has cordoned a work node while other nodes reboot. The upgrade follows afterwards: it would drain this node too,
+    /// which then stays empty and is not counted by `max-unavailable`.
     Cordoned(NodeName),
     /// The server of the share exports an empty folder.
     EmptyShare,
@@ -60,13 +61,18 @@ pub(super) fn play(
     let first = Files::first(drawn.shape.clone());
     let from = first.case(catalog)?.spec.kubernetes;
     let mut files = drawn_files(&mut stream, drawn, from);
-    let (case, mut world) = (files.case(catalog)?, first.installed(catalog)?);
+    let has_updates = stream.chance(400);
+    let (hindrance, turn) = drawn_events(&mut stream, &first.case(catalog)?.spec);
+    let cordoned = if let Some(Hindrance::Cordoned(node)) = &hindrance { Some(node) } else { None };
+    let shape = if cordoned.is_some() { &first.shape } else { &files.shape };
+    let case = Files { shape: Shape { kubernetes: shape.kubernetes, ..files.shape.clone() }, ..files.clone() }
+        .case(catalog)?;
+    let mut world = first.installed(catalog)?;
     world.follow_cluster_file(&case.spec);
     play::add_user_changes(&mut world, drawn, (Deck::Combined, seed));
-    if stream.chance(400) {
-        play::publish_updates(&mut world, &case, seed);
+    if has_updates || cordoned.is_some() {
+        play::publish_updates(&mut world, case.spec.nodes.keys().filter(|node| Some(*node) != cordoned), seed);
     }
-    let (hindrance, turn) = drawn_events(&mut stream, &first.case(catalog)?.spec);
     let first_backup = back_up(&world, &case.spec);
     hindrance.iter().for_each(|hindrance| hindrance.begin(&mut world));
     let mut sim = Simulation::new(case.clone(), world, swarm, seed);
@@ -78,6 +84,7 @@ pub(super) fn play(
     match turn {
         Some(Turn::Restore) => {
             if let Some(saved) = back_up(&sim.world, &case.spec).filter(|_| stream.chance(600)).or(first_backup) {
+                sim.want(files.case(catalog)?);
                 return restore(catalog, sim, files, &saved);
             }
         }
@@ -227,6 +234,7 @@ fn restore(
 ) -> Result<SimulationResult, SetupError> {
     let mains: Vec<NodeName> = sim.case.spec.mains().map(|(main, _)| main.clone()).collect();
     mains.iter().for_each(|main| sim.world.replace_machine(main));
+    sim.invariants.forget_lease_epochs();
     let backup = saved.kubernetes().unwrap_or(sim.case.spec.kubernetes);
     let advice = |sim: &Simulation| advice_for_restore(&sim.case.spec, &sim.world.observe(&sim.case.questions), backup);
     if let Some(first) = advice(&sim) {
