@@ -19,6 +19,9 @@ const HISTORY: &str = "history.json";
 /// The key in the object's data with the git commit from which the files were applied last.
 const COMMIT: &str = "commit";
 
+/// The key in the object's data with a commit that was applied after [`COMMIT`], and is not known to contain it.
+const LATER_COMMIT: &str = "later-commit";
+
 /// The largest number of entries in the history.
 const MAX_ENTRIES: usize = 20;
 
@@ -134,8 +137,17 @@ impl AppliedFile {
 
     /// The git commit from which the files were applied last, if they are in a repository.
     pub fn commit(observed: &Observed) -> Option<String> {
-        let object = observed.api.known()?.objects.get(APPLIED)?.known()?;
-        object.fields.as_ref()?.live.get("data")?.get(COMMIT)?.text().map(str::to_owned)
+        Self::commits(observed).into_iter().next()
+    }
+
+    /// The commits that a checkout must have, in the order in which they were applied. A run from a shallow clone adds a second one.
+    #[doc(hidden)]
+    pub fn commits(observed: &Observed) -> Vec<String> {
+        let read = |key: &str| {
+            let object = observed.api.known()?.objects.get(APPLIED)?.known()?;
+            object.fields.as_ref()?.live.get("data")?.get(key)?.text().map(str::to_owned)
+        };
+        [COMMIT, LATER_COMMIT].into_iter().map_while(read).collect()
     }
 
     /// The object with this record.
@@ -145,6 +157,12 @@ impl AppliedFile {
 
     /// The object with this record, and the git commit from which the files were applied.
     pub fn object_with_commit(&self, commit: Option<&str>) -> Object {
+        self.object_with_commits(commit.map(str::to_owned).as_slice())
+    }
+
+    /// The object with this record and with its [commits](Self::commits).
+    #[doc(hidden)]
+    pub fn object_with_commits(&self, commits: &[String]) -> Object {
         let map = |entries: Vec<(&str, Tree)>| {
             Tree::Map(entries.into_iter().map(|(key, value)| (key.to_owned(), value)).collect())
         };
@@ -152,12 +170,12 @@ impl AppliedFile {
         let name = APPLIED.rsplit('/').next().unwrap_or(APPLIED);
         let history = serde_json::to_string(&self.history).unwrap_or_default();
         let file = self.text.iter().map(|content| (TEXT, text(content)));
-        let commit = commit.map(|commit| (COMMIT, text(commit)));
+        let commits = [COMMIT, LATER_COMMIT].into_iter().zip(commits.iter().map(|commit| text(commit)));
         let manifest = map(vec![
             ("apiVersion", text("v1")),
             ("kind", text("ConfigMap")),
             ("metadata", map(vec![("name", text(name)), ("namespace", text("kube-system"))])),
-            ("data", map(file.chain([(HISTORY, text(&history))]).chain(commit).collect())),
+            ("data", map(file.chain([(HISTORY, text(&history))]).chain(commits).collect())),
         ]);
         Object::new("ConfigMap", "kube-system", name, manifest.lines())
     }

@@ -55,13 +55,13 @@ async fn try_update(cluster: &Cluster, mut observed: Observed, standing: Standin
     if lease.record().epoch != observed.newest_epoch() + 1 {
         observed = history::observe(cluster).await?;
     }
-    let commit = cluster.commit_to_record(&observed, standing);
-    let written = write(cluster, &lease, &observed, commit.as_deref()).await;
+    let commits = cluster.commits_to_record(&observed, standing);
+    let written = write(cluster, &lease, &observed, &commits).await;
     lease.release().await;
     written
 }
 
-async fn write(cluster: &Cluster, lease: &Lease, observed: &Observed, commit: Option<&str>) -> miette::Result<()> {
+async fn write(cluster: &Cluster, lease: &Lease, observed: &Observed, commits: &[String]) -> miette::Result<()> {
     if observed.api.known().is_none() {
         return Err(miette!("the API does not answer"));
     }
@@ -75,7 +75,7 @@ async fn write(cluster: &Cluster, lease: &Lease, observed: &Observed, commit: Op
         before: None,
     };
     let record = AppliedFile::read(observed).unwrap_or_default().followed_by(&redact(&cluster.text), application);
-    let object = record.object_with_commit(commit);
+    let object = record.object_with_commits(commits);
     let manifest = object.manifest.digest;
     let cx = Context {
         epoch: holder.epoch,

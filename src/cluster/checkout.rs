@@ -17,31 +17,40 @@ use fmp_plan::{Standing, verdict::Checkout};
 
 use super::Cluster;
 
+/// How many of the newest commits are searched for the changes of a branch that was squashed or rebased.
+const SEARCHED_COMMITS: usize = 100;
+
 impl Cluster {
-    /// Whether the cluster's files have the commit that was applied last.
+    /// Whether the cluster's files have the commits that were applied last.
     pub(crate) fn checkout(&self, observed: &Observed) -> Checkout {
-        let record = observed.api.known().and_then(|api| api.objects.get(APPLIED));
-        match AppliedFile::commit(observed) {
-            Some(applied) if applied.bytes().all(|byte| byte.is_ascii_hexdigit()) => compare(self.folder(), &applied),
-            _ if matches!(record, Some(Fact::Unknown(_))) => Checkout::Unknown,
-            _ => Checkout::Current,
+        if matches!(observed.api.known().and_then(|api| api.objects.get(APPLIED)), Some(Fact::Unknown(_))) {
+            return Checkout::Unknown;
         }
+        let mut applied = AppliedFile::commits(observed);
+        applied.retain(|commit| commit.bytes().all(|byte| byte.is_ascii_hexdigit()));
+        applied.iter().map(|commit| compare(self.folder(), commit)).max().unwrap_or_default()
     }
 
-    /// The commit that the cluster records after a run from this checkout. Changes may still wait for the commit that is recorded
+    /// The commits that the cluster records after a run from this checkout. Changes may still wait for the commit that is recorded
     /// now. So it stays until a checkout has it, supersedes it, or is in sync with the cluster.
-    pub(crate) fn commit_to_record(&self, observed: &Observed, standing: Standing) -> Option<String> {
+    pub(crate) fn commits_to_record(&self, observed: &Observed, standing: Standing) -> Vec<String> {
+        let Some(own) = git(self.folder(), &["rev-parse", "--verify", "HEAD"]) else {
+            return AppliedFile::commits(observed);
+        };
         let is_current = standing == Standing::InSync
             || self.checkout(observed).unless_superseded(&self.spec, observed) == Checkout::Current;
-        let own = is_current.then(|| git(self.folder(), &["rev-parse", "--verify", "HEAD"])).flatten();
-        own.or_else(|| AppliedFile::commit(observed))
+        if is_current {
+            return vec![own];
+        }
+        let missing = |commit: &String| !is_ancestor(self.folder(), commit, "HEAD");
+        AppliedFile::commits(observed).into_iter().find(missing).into_iter().chain([own]).collect()
     }
 
-    /// Whether the recorded commit is missing in the history of this checkout, so that other clones of it would count as old.
+    /// Whether a recorded commit is missing in the history of this checkout, so that other clones of it would count as old.
     pub(crate) fn has_other_history(&self, observed: &Observed) -> bool {
-        AppliedFile::commit(observed).is_some_and(|applied| {
+        AppliedFile::commits(observed).iter().any(|applied| {
             git(self.folder(), &["rev-parse", "--verify", "HEAD"]).is_some()
-                && !is_ancestor(self.folder(), &applied, "HEAD")
+                && !is_ancestor(self.folder(), applied, "HEAD")
         })
     }
 }
@@ -57,11 +66,7 @@ fn compare(folder: &Path, applied: &str) -> Checkout {
         |args: &[&str], wanted: &str| git(folder, args).is_some_and(|text| text.lines().any(|line| line == wanted));
     // The oldest commits of a shallow clone still name their parents.
     let is_parent = || prints(&["log", "--max-parents=0", "--format=raw", "--no-color"], &format!("parent {applied}"));
-    // A squash keeps the files. After an amend or a rebase, the branch remembers that it had the commit.
-    let is_squashed = || {
-        let tree = git(folder, &["rev-parse", "--verify", &format!("{applied}^{{tree}}")]);
-        tree.is_some_and(|tree| prints(&["log", "--format=%T", &format!("{applied}..HEAD")], &tree))
-    };
+    // After an amend or a rebase, the branch remembers that it had the commit.
     let is_rewritten = || {
         let branch = git(folder, &["symbolic-ref", "HEAD"]);
         let moves = branch
@@ -73,13 +78,24 @@ fn compare(folder: &Path, applied: &str) -> Checkout {
             moves.find(|(commit, how)| *commit == applied || how.starts_with("reset:") || how.starts_with("branch:"));
         found.is_some_and(|(commit, _)| commit == applied)
     };
-    if is_parent() || is_squashed() || is_rewritten() {
+    if is_parent() || is_rewritten() || has_changes_of(folder, applied) {
         Checkout::Current
     } else if prints(&["rev-parse", "--is-shallow-repository"], "false") {
         Checkout::Old
     } else {
         Checkout::Unknown
     }
+}
+
+/// Whether the history has the changes of `applied` in other commits, as after a squash. A merge would then change nothing.
+fn has_changes_of(folder: &Path, applied: &str) -> bool {
+    let log = git(folder, &["log", "--format=%H %T", &format!("{applied}..HEAD")]).unwrap_or_default();
+    let commits = || log.lines().filter_map(|line| line.split_once(' '));
+    let applied_tree = git(folder, &["rev-parse", "--verify", &format!("{applied}^{{tree}}")]);
+    // This needs git 2.38, and touches neither the files nor the index.
+    let merged = |commit| git(folder, &["merge-tree", "--write-tree", commit, applied]);
+    commits().any(|(_, tree)| applied_tree.as_deref() == Some(tree))
+        || commits().take(SEARCHED_COMMITS).any(|(commit, tree)| merged(commit).as_deref() == Some(tree))
 }
 
 fn is_ancestor(folder: &Path, earlier: &str, later: &str) -> bool {

@@ -37,10 +37,11 @@ pub fn compare_with_file(
     {
         return Ok(None);
     }
-    // The text belongs to the files, whatever git knows about their history here or knew where the text was made.
+    // The text belongs to the files, whatever git knows about their history here or knew where the text was made. The text of an
+    // old checkout does not count, because it shows no change at all.
     let own = cluster.checkout(observed);
     let has_history = |checkout: &Checkout| *checkout != own && AppliedFile::commit(observed).is_some();
-    for checkout in [Checkout::Current, Checkout::Unknown, Checkout::Old].into_iter().filter(has_history) {
+    for checkout in [Checkout::Current, Checkout::Unknown].into_iter().filter(has_history) {
         let planned = cluster.goal()?.with_checkout(checkout).plan(observed, &observed.details);
         if planned.is_ok_and(|planned| is_committed(&render::text_in(&planned.plan, format))) {
             return Ok(None);

@@ -40,9 +40,10 @@ impl Checkout {
         if self != Self::Unknown {
             return Cow::Borrowed(unread);
         }
-        let commit = applied_commit(observed);
         let until = format!(
-            "git shows that this checkout has {commit}: clone the whole history, or run `git fetch --unshallow`"
+            "git shows that this checkout has {}: clone the whole history, or run `git fetch --unshallow`{}",
+            applied_commit(observed),
+            way_out(observed)
         );
         Cow::Owned(unread.clone().until_newer(until))
     }
@@ -59,12 +60,10 @@ impl Checkout {
                 applied_commit(observed)
             )),
             Self::Old => {
-                let way_out = short_commit(observed)
-                    .map(|commit| format!("; or give up its changes with `consent = [\"supersede {commit}\"]`"));
                 plan.hold(&format!(
                     "this checkout has {}: get it with `git pull`; to go back, revert it with `git revert`{}",
                     applied_commit(observed),
-                    way_out.unwrap_or_default()
+                    way_out(observed)
                 ));
                 verdict.is_checkout_old = true;
             }
@@ -77,13 +76,23 @@ fn consent<'a>(spec: &'a Spec, observed: &Observed) -> Option<&'a String> {
     spec.consents.iter().find(|consent| consent.strip_prefix("supersede ").is_some_and(|it| applied.starts_with(it)))
 }
 
-fn short_commit(observed: &Observed) -> Option<String> {
-    Some(AppliedFile::commit(observed)?.chars().take(SHORT).collect())
+fn short_commits(observed: &Observed) -> Vec<String> {
+    AppliedFile::commits(observed).iter().map(|commit| commit.chars().take(SHORT).collect()).collect()
+}
+
+fn way_out(observed: &Observed) -> String {
+    let first = short_commits(observed).into_iter().next();
+    first
+        .map(|commit| format!("; or give up its changes with `consent = [\"supersede {commit}\"]`"))
+        .unwrap_or_default()
 }
 
 /// The commit that was applied last, in words.
 fn applied_commit(observed: &Observed) -> String {
-    let Some(commit) = short_commit(observed) else { return "the commit that was applied last".to_owned() };
+    let commit = short_commits(observed).join(" and commit ");
+    if commit.is_empty() {
+        return "the commit that was applied last".to_owned();
+    }
     let last = AppliedFile::read(observed).and_then(|record| record.history.into_iter().next());
     let by = last.map(|last| format!(", which {}@{} applied on {}", last.user, last.host, time_in_words(&last.time)));
     format!("commit {commit}{}", by.unwrap_or_default().replace(char::is_control, " "))
