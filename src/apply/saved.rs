@@ -52,11 +52,13 @@ pub(super) fn plan_to_carry_out(
     Err(why)
 }
 
-/// Whether the saved plan deletes an object that a new plan keeps, because a manifest file was emptied or is not read. The
+/// Whether the saved plan deletes an object that a new plan keeps, for example because a manifest file was emptied. The
 /// plan's basis does not show this, because it only contains facts about the cluster.
 fn deletes_object_to_keep(saved: &Plan, now: &Plan) -> bool {
     let waits = |step: &Step| now.waiting.iter().any(|item| item.concerns(&step.id));
-    saved.steps.iter().any(|step| matches!(step.action, Action::DeleteObject { .. }) && waits(step))
+    let stays = |key: &str| now.notes.iter().any(|note| note.about == key);
+    let is_kept = |step: &Step| matches!(&step.action, Action::DeleteObject { key, .. } if waits(step) || stays(key));
+    saved.steps.iter().any(is_kept)
 }
 
 /// Names the nodes that a new plan drains for a step which the saved plan makes without a drain. The basis has only the digests of

@@ -209,6 +209,40 @@ fn a_checkout_that_has_amended_or_squashed_the_applied_commit_is_not_old() {
     [&ana, &ben].iter().for_each(|checkout| _ = run(checkout, "plan", 2));
 }
 
+#[test]
+fn a_squash_onto_a_branch_that_has_moved_on_is_not_old() {
+    let (ana, ben) = new_and_old_checkout();
+    git(&ben, &["fetch", "--quiet", ana.path.path().to_str().unwrap(), "main"]);
+    fs::write(ben.file("shop/one.yaml"), config_map("first")).unwrap();
+    git(&ben, &["commit", "--quiet", "--all", "--message=meanwhile"]);
+    run(&ben, "plan", 3);
+    save(&ben, "plan", "waiting.txt");
+    git(&ben, &["merge", "--quiet", "--squash", "FETCH_HEAD"]);
+    git(&ben, &["commit", "--quiet", "--message=squashed"]);
+    git(&ben, &["revert", "--no-edit", "HEAD"]);
+    run(&ben, "plan", 2);
+    run(&ben, "plan --check waiting.txt", 2);
+}
+
+#[test]
+fn a_run_from_a_shallow_clone_leaves_older_checkouts_waiting() {
+    let (ana, _ben) = new_and_old_checkout();
+    git(&ana, &["commit", "--quiet", "--allow-empty", "--message=between"]);
+    fs::write(ana.file("shop/two.yaml"), config_map("second")).unwrap();
+    git(&ana, &["commit", "--quiet", "--all", "--message=renamed"]);
+    let clone = shallow_clone(&ana);
+    let said = run(&clone, "apply --yes", 3);
+    share_cluster(&clone, &ana);
+    run(&ana, "plan", 2);
+    git(&ana, &["reset", "--quiet", "--hard", "HEAD~2"]);
+    check_deletion_waits(&ana);
+
+    let consent = said.rsplit('`').find(|words| words.starts_with("consent = ")).unwrap();
+    assert!(consent.contains("supersede"), "`delete` would not wait for a successor: {said}");
+    add(&clone, consent);
+    check_says(&clone, "apply --yes", 0, "ConfigMap/default/two done");
+}
+
 /// The manifests that `docs/MONITORING.md` explains.
 #[test]
 fn the_example_for_prometheus_is_applied() {

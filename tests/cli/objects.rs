@@ -2,9 +2,10 @@
 
 use std::{fs, process::Command};
 
+use fmp::planner::{Plan, codec};
 use serde_json::Value;
 
-use super::{Folder, all_output, code, fixtures};
+use super::{Folder, all_output, code, fixtures, verdict::save};
 
 const CLUSTER: &str = "consent = []\n[cluster]\nname = 'sim'\nprofile = 'local'\nkubernetes = '1.29.15'\nsettings = 3\n\
                        [environment]\nkind = 'sim'\n[nodes.main-1]\nrole = 'main'\naddress = '198.18.0.11'\n\
@@ -54,6 +55,12 @@ impl Site {
     #[track_caller]
     fn apply(&self) {
         self.run("apply --yes", 0);
+    }
+
+    #[track_caller]
+    fn plan(&self, exit: i32) -> Plan {
+        self.run("plan --out plan.json", exit);
+        codec::read(&fs::read_to_string(self.0.file("plan.json")).unwrap()).unwrap()
     }
 
     fn observe(&self) -> Value {
@@ -161,6 +168,61 @@ fn a_renamed_chart_runs_no_hook_for_the_installation() {
 }
 
 #[test]
+fn a_chart_that_is_renamed_with_its_workloads_waits_for_a_consent() {
+    let site = Site::with_chart(&(workload("Deployment", "shop-web", "") + &hook("shop-init", "pre-install")));
+    site.write("app/Chart.yaml", "annotations: {fmp.io/namespace: shop}\n");
+    site.apply();
+    site.0.replace_text("cluster.toml", "shop =", "store =");
+    site.write(TEMPLATE, &(workload("Deployment", "store-web", "") + &hook("store-init", "pre-install")));
+    let consent = "delete ConfigMap/kube-system/fmp-chart.shop";
+    says(&site.run("plan", 3), &[consent], &[HOOK_RUNS]);
+    site.agree(consent);
+    says(&site.run("plan", 2), &[HOOK_RUNS], &[]);
+    site.apply();
+}
+
+#[test]
+fn clients_leave_a_kept_workload_only_for_one_that_is_ready() {
+    let service = "---\n{apiVersion: v1, kind: Service, metadata: {name: sql}, spec: {selector: {app: NAME}}}\n";
+    let manifests = workload("StatefulSet", "NAME", "") + service;
+    let site = Site::with_chart(&manifests.replace("NAME", "old"));
+    site.apply();
+    site.write(TEMPLATE, &manifests.replace("NAME", "new"));
+    let switch = site.plan(2).steps.into_iter().find(|step| step.id.as_str().ends_with("Service/shop/sql")).unwrap();
+    assert!(switch.after.iter().any(|id| id.as_str().ends_with("rollout/StatefulSet/shop/new")), "{switch:?}");
+    site.apply();
+}
+
+#[test]
+fn a_saved_plan_deletes_no_object_that_has_to_stay() {
+    let marked = config_map("ledger").replace("default", "default, annotations: {helm.sh/resource-policy: keep}");
+    let site = Site::with_chart(&(marked + &config_map("a")));
+    site.apply();
+    site.write(TEMPLATE, &config_map("a"));
+    // Earlier releases planned this deletion without a consent.
+    let spec = site.plan(0).basis.spec;
+    site.agree("delete ConfigMap/default/ledger");
+    let mut saved = site.plan(2);
+    saved.basis.spec = spec;
+    codec::write(&saved, fs::File::create(site.0.file("plan.json")).unwrap()).unwrap();
+    site.write("cluster.toml", &format!("{CLUSTER}{FOLDER}"));
+    site.run("apply plan.json --yes", 0);
+    assert_eq!(site.objects_in("default"), ["ConfigMap/default/a", "ConfigMap/default/ledger"]);
+}
+
+#[test]
+fn a_repair_of_a_platform_without_records_runs_no_job() {
+    let site = Site::new(PLATFORM);
+    let job = hook("init", "x").replace("helm.sh/hook", "a");
+    site.ship("23.12", &(workload("Deployment", "web", "") + &job + &config_map("a").replace("default", "fmp")), "");
+    site.apply();
+    let is_record = |key: &&String| ["/fmp-job.", "/fmp-chart.", "/fmp-install."].iter().any(|it| key.contains(it));
+    site.objects_in("kube-system").iter().filter(is_record).for_each(|record| site.expire(record));
+    ["Job/fmp/init", "ConfigMap/fmp/a"].iter().for_each(|key| site.expire(key));
+    says(&site.run("plan", 2), &["ConfigMap/fmp/a"], &["Job/fmp/init"]);
+}
+
+#[test]
 fn a_kept_database_keeps_what_it_needs() {
     let others = "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}}
 ---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: unused}}
@@ -248,7 +310,10 @@ fn a_folder_with_a_misnamed_kustomization_waits() {
 fn a_chart_with_values_that_helm_does_not_read_waits() {
     let site = Site::with_chart(&config_map("a"));
     site.apply();
+    site.run("plan --out plan.json", 0);
+    save(&site.0, "show plan.json", "plan.txt");
     site.write("app/values-prod.yaml", "replicas: 3\n");
+    site.run("plan --check plan.txt", 0);
     says(&site.run("plan", 0), &["app/values-prod.yaml"], &[]);
     site.write(TEMPLATE, &config_map("b"));
     says(&site.run("plan", 3), &["app/values-prod.yaml"], &[]);

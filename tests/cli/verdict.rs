@@ -92,6 +92,16 @@ fn a_budget_whose_pods_have_no_other_node_stops_an_upgrade() {
 }
 
 #[test]
+fn the_last_node_that_takes_pods_stops_a_route_before_its_first_hop() {
+    let folder = installed("1.29.15", "");
+    run(&folder, "fault work-02 cordon", 0);
+    folder.replace_text("cluster.toml", "1.29.15", "1.31.14");
+    check_says(&folder, "plan", 3, "outage work-01");
+    add(&folder, "consent = ['outage work-01']");
+    run(&folder, "plan", 2);
+}
+
+#[test]
 fn a_budget_is_named_before_any_drain_that_it_would_stop() {
     let folder = installed("1.29.15", "[maintenance]\nreboots = true");
     run(&folder, "fault work-01 deploy 1 1", 0);

@@ -17,7 +17,8 @@ pub(super) const RELEASE: &str = "fmp.io/release";
 pub const JOB_RECORD: &str = "ConfigMap/kube-system/fmp-job.";
 
 /// The beginning of the keys of records which say that a chart was installed completely.
-pub(crate) const RELEASE_RECORD: &str = "ConfigMap/kube-system/fmp-chart.";
+#[doc(hidden)]
+pub const RELEASE_RECORD: &str = "ConfigMap/kube-system/fmp-chart.";
 
 /// The beginning of the keys of records which say that FMP has begun to install a release.
 pub(crate) const INSTALL_RECORD: &str = "ConfigMap/kube-system/fmp-install.";

@@ -53,19 +53,28 @@ pub(crate) struct Switch<'a> {
     pub(crate) key: &'a str,
 }
 
-/// Returns a wait for each workload that may take the place of one of the `deleted` objects.
+/// Returns a wait for each workload that may take the place of an `unwanted` one.
 ///
-/// The wait is planned as long as the deletion is. So a second run does not delete what a failed first run has spared.
-pub(super) fn rollouts<'k>(sides: Sides<'_>, deleted: impl Iterator<Item = &'k str>) -> Vec<Extra> {
-    let old: Vec<_> =
-        deleted.map(|key| live_object(sides, key)).filter(|old| SERVING_KINDS.contains(&old.kind())).collect();
+/// The wait is planned as long as the deletion or a switch is. So a second run does not take the clients from a workload that a
+/// failed first run has spared.
+pub(super) fn rollouts<'k>(
+    sides: Sides<'_>,
+    (deltas, changing): (&[Delta], &[Handle]),
+    unwanted: impl Iterator<Item = ObjectView<'k>>,
+    is_deleted: impl Fn(&str) -> bool,
+) -> Vec<Extra> {
+    let old: Vec<_> = unwanted.filter(|old| SERVING_KINDS.contains(&old.kind())).collect();
     if old.is_empty() {
         return Vec::new();
     }
     let services = Wanted::of_kinds(sides, &["Service"]);
+    let mut switches = switches(sides, deltas);
+    switches.retain(|switch| changing.binary_search(&switch.entrance).is_ok());
     let rollout = |wanted: &Wanted<'_>| {
         let new = Some(wanted.view()).filter(|new| has_rollout(*new) && !old.iter().any(|old| excludes(*old, *new)))?;
-        let old = old.iter().find(|old| may_succeed(sides, &services, **old, new))?;
+        let gets_clients = switches.iter().any(|switch| switch.workload == wanted.handle);
+        let deleted = old.iter().find(|old| is_deleted(old.key) && may_succeed(sides, &services, **old, new));
+        let old = deleted.or_else(|| old.iter().find(|old| gets_clients && old.namespace() == new.namespace()))?;
         let work = Work::new(Verb::Update, Task::One(Action::AwaitRollout { key: new.key.to_owned() }), Vec::new());
         let why = Reason::words(format!("it may take the place of {}", old.key));
         Some(Extra::new(None, &format!("rollout/{}", new.key), work.with_reasons([why])))
@@ -134,7 +143,7 @@ fn may_succeed(sides: Sides<'_>, services: &[Wanted<'_>], old: ObjectView<'_>, n
 }
 
 /// The images of a workload without their registries, paths and versions.
-fn image_names(workload: ObjectView<'_>) -> BTreeSet<&str> {
+pub(super) fn image_names(workload: ObjectView<'_>) -> BTreeSet<&str> {
     let images = workload.content.into_iter().flat_map(|content| pods::images(workload.kind(), content));
     images.filter_map(|image| image.rsplit('/').next()?.split([':', '@']).next()).collect()
 }

@@ -20,6 +20,7 @@ use fmp_core::{
     observed::{Details, Observed},
     resource::Resource,
     role::LowerError,
+    sources::{self, Source},
 };
 
 pub(crate) use self::workloads::consents;
@@ -134,12 +135,15 @@ impl Goal<'_> {
         let begins = upgrade::begins(self, observed, &planned);
         let mut verdict = std::mem::take(&mut planned.verdict);
         verdict.unfit = unfit(self.spec, observed);
+        let doubt = |source: Source| Some(format!("{}: its changes wait until {}", source.path, source.doubt?));
+        verdict.warnings.extend(sources::of(self.spec).into_iter().filter_map(doubt));
         let unchecked = requirements::unchecked(self.spec, observed, begins.is_some());
         verdict.lacking.extend((!unchecked.is_empty()).then_some(Lacking::Requirements(unchecked)));
         verdict.lacking.extend(workloads::lacking(details).filter(|_| self.needs_risks(observed, &planned)));
         if let Some(stop_this_plan) = begins {
             let mut lines = needs::unmet(self, observed, &planned, lower)?;
             lines.extend(upgrade::problems(self.spec, observed, details, &planned.plan));
+            lines.extend(upgrade::refused_drains(self.spec, observed));
             let of_drains = workloads::obstacles(self.spec, observed, details, &self.spec.nodes.keys().collect());
             lines.extend(of_drains.iter().map(|line| format!("cluster: {line}")));
             verdict.upgrade =

@@ -49,10 +49,8 @@ pub(super) fn begins(goal: Goal<'_>, observed: &Observed, planned: &HopPlan) -> 
         let begins = observed.api.known().is_some() && safety::begins_minor_upgrade(goal.spec, observed);
         return begins.then_some(restarts_apiserver);
     }
-    let mut nodes = observed.api.known().into_iter().flat_map(|api| api.nodes.values());
-    let is_draining = nodes.any(|node| node.labels.contains_key(CORDONED));
     let restarts = plan.steps.iter().any(|step| step.action.starts().is_some());
-    (planned.hop == 0 || (planned.begins_hop && !is_draining)).then_some(planned.begins_hop && restarts)
+    (planned.hop == 0 || (planned.begins_hop && !is_draining(observed))).then_some(planned.begins_hop && restarts)
 }
 
 /// Returns a line for each problem of etcd, the API or the hosts that stops an upgrade.
@@ -66,6 +64,20 @@ pub(super) fn problems(spec: &Spec, observed: &Observed, details: &Details, plan
     let unfit = findings.filter(|finding| finding.check == check::OF_VERSION && finding.severity == Severity::Error);
     problems.extend(unfit.map(|finding| Problem::of_finding(&finding, Kind::Settings, "the new version needs more")));
     problems.iter().map(|problem| format!("{}: {}; {}", problem.subject, problem.what, problem.fix)).collect()
+}
+
+/// Returns a line for each node whose pods have no other node. The drain may come many hops later.
+pub(super) fn refused_drains(spec: &Spec, observed: &Observed) -> impl Iterator<Item = String> {
+    // A node that FMP has cordoned takes pods again before the next drain.
+    let is_draining = is_draining(observed);
+    spec.nodes.keys().filter(move |_| !is_draining).filter_map(|node| {
+        let until = safety::permit_drain(spec, observed, node, &[]).err()?;
+        Some(format!("{node}: its drain would wait until {until}"))
+    })
+}
+
+fn is_draining(observed: &Observed) -> bool {
+    observed.api.known().is_some_and(|api| api.nodes.values().any(|node| node.labels.contains_key(CORDONED)))
 }
 
 /// Whether a problem stops an upgrade. What the plan itself repairs does not count.

@@ -1,10 +1,10 @@
 //! Decides by FMP's records in the cluster whether a source is installed or upgraded, and which of its Jobs have to run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fmp_core::{
     manifest::{
-        jobs::{self, Hook},
+        jobs::{self, Hook, RELEASE_RECORD},
         relations::ObjectView,
     },
     observed::{Api, Fact},
@@ -14,6 +14,7 @@ use fmp_core::{
 };
 
 use super::sent::is_created_once;
+use crate::diff::handover::image_names;
 
 /// What the records say about an object.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -49,16 +50,19 @@ impl Records {
     /// Reads the records about all sources. `api` is `None` before the cluster has an API.
     pub(crate) fn read(spec: &Spec, api: Option<&Api>) -> Self {
         let (stored, mut records) = (Stored(api), Self::default());
-        for source in sources::of(spec) {
-            let event = source.release.as_ref().map_or(Event::Install, |release| stored.event(&source, release));
+        let sources = sources::of(spec);
+        for source in &sources {
+            let event = source.release.as_ref().map_or(Event::Install, |release| stored.event(source, release));
+            let about_name = (event == Event::Install).then(|| stored.doubt_about_name(spec, source, &sources));
+            let doubt = source.doubt.clone().or(about_name.flatten());
             for object in &source.objects {
                 let recorded = if jobs::is_record(&object.key) {
-                    stored.about_record(spec, &source, event, object)
+                    stored.about_record(spec, source, event, object)
                 } else {
                     stored.about_job(event, object)
                 };
                 records.by_key.extend(recorded.map(|recorded| (object.key.clone(), recorded)));
-                records.doubts.extend(source.doubt.clone().map(|until| (object.key.clone(), until)));
+                records.doubts.extend(doubt.clone().map(|until| (object.key.clone(), until)));
             }
         }
         records
@@ -92,20 +96,49 @@ impl<'a> Stored<'a> {
         if self.may_exist(&release.installing) || source.objects.iter().any(has_begun) {
             return Event::Install;
         }
-        if source.unrecorded.as_ref().is_some_and(|all| all.iter().all(|object| self.was_applied(object))) {
+        if source.unrecorded.as_ref().is_some_and(|all| self.was_applied(all)) {
             return Event::Nothing;
         }
         let running = source.objects.iter().find(|object| self.may_exist(&object.key) && may_have_data(object));
         running.map_or(Event::Install, |object| Event::Adoption(&object.key))
     }
 
-    /// Whether an object is in sync, or is a Job that its time to live may have deleted.
-    fn was_applied(self, object: &Object) -> bool {
-        if self.may_exist(&object.key) {
-            self.has(object) || is_created_once(&object.tree())
-        } else {
-            jobs::record_of(object).is_some()
+    /// Whether the cluster runs these objects. A time to live may have deleted a Job, and a person an object without data.
+    fn was_applied(self, objects: &[Object]) -> bool {
+        let runs = objects.iter().any(|object| self.has(object) && may_have_data(object));
+        objects.iter().all(|object| match object.kind() {
+            _ if self.may_exist(&object.key) => self.has(object) || is_created_once(&object.tree()),
+            "Job" => jobs::record_of(object).is_some(),
+            _ => runs && !may_have_data(object),
+        })
+    }
+
+    /// The condition to wait for, if a new release may be a removed one under another name. The names of its workloads have changed
+    /// with it, so FMP can't tell whether its hooks for the installation would meet old data.
+    fn doubt_about_name(self, spec: &Spec, source: &Source, all: &[Source]) -> Option<String> {
+        let mut hooks = source.objects.iter().filter_map(Hook::of);
+        if self.may_exist(&source.release.as_ref()?.installing) || hooks.all(|hook| hook.on_upgrade) {
+            return None;
         }
+        let wanted: BTreeSet<_> = all.iter().flat_map(|source| &source.objects).map(|object| &object.key).collect();
+        let removed = self.0?.objects.iter().filter(|(key, _)| !wanted.contains(key) && self.may_exist(key));
+        let mut records = removed.clone().map(|(key, _)| key).filter(|key| key.starts_with(RELEASE_RECORD));
+        let record = records.find(|key| !spec.consents.contains(&format!("delete {key}")))?;
+        let has_successor = |old: &ObjectView<'_>| {
+            source.objects.iter().any(|object| {
+                let new = ObjectView { key: &object.key, content: Some(&object.tree()) };
+                new.namespace() == old.namespace() && !image_names(new).is_disjoint(&image_names(*old))
+            })
+        };
+        let old = removed
+            .filter_map(|(key, seen)| Some(ObjectView { key, content: Some(&seen.known()?.fields.as_ref()?.live) }))
+            .find(|old| old.has_pods() && has_successor(old))?;
+        Some(format!(
+            "the chart has the name `{}` again, since its hooks for the installation may meet the data of {}; or cluster.toml \
+             agrees to a new installation with `consent = [\"delete {record}\"]`",
+            &record[RELEASE_RECORD.len()..],
+            old.key
+        ))
     }
 
     fn about_record(self, spec: &Spec, source: &Source, event: Event<'_>, record: &Object) -> Option<Recorded> {

@@ -63,14 +63,12 @@ pub(super) fn unwanted_objects(
     let mut held = unread.holding(unwanted.iter().map(|(object, _)| object.as_str()));
     if let Some(until) = unread.newer() {
         let kept = unwanted.iter().map(|(object, _)| object.as_str()).filter(|object| !object.starts_with(INVENTORY));
-        held.extend(kept.filter(|object| !has_consent(sides, object)).map(|object| {
-            (object, format!("{until}; or cluster.toml agrees with `consent = [\"{}\"]`", consent_to_delete(object)))
-        }));
+        // The plan does not suggest a consent `delete`, because the object would then not wait for its successor.
+        held.extend(kept.filter(|object| !has_consent(sides, object)).map(|object| (object, until.to_owned())));
     }
     let unnamed = || unwanted.iter().map(|(object, _)| object.as_str()).filter(|object| !has_consent(sides, object));
-    for (path, until) in sources::of(sides.spec).into_iter().filter_map(|it| Some((it.path, it.doubt?))) {
+    for until in sources::of(sides.spec).into_iter().filter_map(|source| source.doubt) {
         held.extend(unnamed().map(|object| (object, until.clone())));
-        notes.push(Note { about: path, what: format!("its changes wait until {until}") });
     }
     if let Some(other) = waiting_object(sides, deltas, changing) {
         for object in unnamed() {
@@ -96,7 +94,8 @@ pub(super) fn unwanted_objects(
     }
     held.extend(rights_in_use(sides, flanneld, &mut going));
     held.extend(policies_in_use(sides, &mut going));
-    let rollouts = handover::rollouts(sides, going.keys().copied().filter(|object| !is_deleted_at_once(sides, object)));
+    let old = workloads.iter().copied().filter(|old| !is_deleted_at_once(sides, old.key));
+    let rollouts = handover::rollouts(sides, (deltas, changing), old, |old| going.contains_key(old));
     let held = held.into_iter().map(|(object, until)| (object, Delta::Blocked { until }));
     let all = held.chain(going.into_iter().map(|(object, work)| (object, work.into())));
     (all.map(|(object, delta)| Extra::new(None, &key::object(object), delta)).chain(rollouts).collect(), notes)

@@ -236,8 +236,7 @@ fn nothing_is_deleted_while_the_files_are_older_than_those_applied_before() {
     let plan = lab.plan_with(&older);
     assert_eq!(plan.standing(), Standing::Blocked);
     let consent = format!("delete {FRONT}");
-    let until = format!("this checkout has commit 0123456; or cluster.toml agrees with `consent = [\"{consent}\"]`");
-    assert_eq!(plan.waiting[0].until, until);
+    assert_eq!(plan.waiting[0].until, "this checkout has commit 0123456");
     lab.agree(&consent);
     assert_eq!(ids(&lab.plan_with(&older)), [format!("cluster/object/{FRONT}")]);
 }
