@@ -329,7 +329,7 @@ fn init_writes_the_schema_that_its_file_names() {
     let written = fs::read_to_string(folder.file("one.toml")).unwrap();
     assert!(written.starts_with("#:schema ./cluster.schema.json\n"), "{written}");
     let current = schema();
-    assert_eq!(current, include_str!("../docs/cluster.schema.json"));
+    assert_eq!(current, include_str!("../src/init/cluster.schema.json"));
     assert!(!init("two.toml").contains("schema"), "nothing is to be done");
 
     fs::write(folder.file("cluster.schema.json"), current.replace("keepalived", "heartbeat")).unwrap();

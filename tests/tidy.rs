@@ -258,6 +258,14 @@ fn sources_have_no_unfinished_work(file: &File) -> Vec<String> {
     needles.flat_map(|needle| file.lines_with(needle, |line| line.contains(needle))).collect()
 }
 
+/// A change of a test's data or of a document must not change the program.
+fn the_product_includes_no_fixtures_or_documents(file: &File) -> Vec<String> {
+    let is_product = file.is_rust() && file.path.contains("src/") && !file.path.contains("test");
+    let code = file.text.split("\nmod tests {").next().filter(|_| is_product).unwrap_or_default();
+    let includes = |line: &&str| line.contains("include_") && (line.contains("/fixtures/") || line.contains("/docs/"));
+    code.lines().filter(|line| !line.starts_with("//")).filter(includes).map(|line| format!("has `{line}`")).collect()
+}
+
 fn files_have_no_private_paths(file: &File) -> Vec<String> {
     let names = |line: &str, needle: &str| {
         line.match_indices(needle).any(|(at, _)| {
@@ -294,7 +302,7 @@ fn ring_is_the_only_cryptography_library(file: &File) -> Vec<String> {
 }
 
 fn scripts_can_be_run(file: &File) -> Vec<String> {
-    let command = file.path == ".ci/run" || (file.path.starts_with("scripts/") && !file.path.ends_with(".sh"));
+    let command = file.path == ".ci/run" || (file.path.starts_with("scripts/") && !file.path.contains('.'));
     let mut problems = Vec::new();
     if command {
         if !file.executable {
@@ -304,7 +312,8 @@ fn scripts_can_be_run(file: &File) -> Vec<String> {
             problems.push("does not begin as bash with `set -euo pipefail`".to_owned());
         }
     }
-    let shell = if command || file.path.starts_with("scripts/") { "bash" } else { "sh" };
+    let shell =
+        if command || file.path.starts_with("scripts/") || file.path.starts_with("benches/") { "bash" } else { "sh" };
     if command || file.path.ends_with(".sh") {
         problems.extend(syntax(shell, &file.text));
     }
@@ -326,7 +335,7 @@ fn syntax(shell: &str, text: &str) -> Option<String> {
 }
 
 /// The names of tests on real machines begin with `real_`. These tests are in files whose names begin with `real_`. No other test
-/// may have `real_` in its name, because `scripts/test` selects tests by this word, at any place in a name.
+/// may have `real_` in its name, because `--skip real_` selects tests by this word, at any place in a name.
 fn tests_on_real_machines_have_their_prefix(file: &File) -> Vec<String> {
     let is_real = file.path.rsplit('/').next().is_some_and(|name| name.starts_with("real_"));
     let mut names = Vec::new();
@@ -372,6 +381,7 @@ fn the_repository_follows_all_rules() {
         sources_begin_with_a_module_comment,
         files_do_not_wait_for_a_fixed_time,
         sources_have_no_unfinished_work,
+        the_product_includes_no_fixtures_or_documents,
         files_have_no_private_paths,
         files_have_no_registry_hosts,
         files_have_no_private_keys,
@@ -469,6 +479,13 @@ fn unfinished_work_is_found() {
         rejects(sources_have_no_unfinished_work, "src/main.rs", &format!("//! Words.\n{needle}"));
     }
     accepts(sources_have_no_unfinished_work, "src/main.rs", "//! What is to be done is done.\n");
+}
+
+#[test]
+fn a_fixture_in_the_product_is_found() {
+    let (check, line) = (the_product_includes_no_fixtures_or_documents, "include_str!(\"../fixtures/bundle.lock\");\n");
+    rejects(check, "src/lib.rs", line);
+    accepts(check, "src/lib.rs", &format!("#[cfg(test)]\nmod tests {{\n{line}"));
 }
 
 #[test]

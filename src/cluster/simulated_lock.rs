@@ -20,10 +20,10 @@ use miette::IntoDiagnostic;
 use serde::Deserialize;
 
 /// The lock for Kubernetes 1.29.15. Simulated clusters store its digests, so they never change.
-const USUAL: &str = include_str!("../../fixtures/bundle.lock");
+const USUAL: &str = include_str!("simulated_locks/usual.lock");
 
 /// The same for simulated clusters with backups, which have more programs.
-const WITH_BACKUP: &str = include_str!("../../fixtures/bundle-backup.lock");
+const WITH_BACKUP: &str = include_str!("simulated_locks/with-backup.lock");
 
 /// The size in bytes of a program that [`USUAL`] does not have.
 const SIZE: u64 = 1000;

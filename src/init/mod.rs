@@ -21,15 +21,15 @@ use miette::{IntoDiagnostic, WrapErr};
 use self::platform::Archive;
 use crate::{Files, Result, replace::replace_file};
 
-const LOCAL: &str = include_str!("../../fixtures/local-7/cluster.toml");
-const SIM: &str = include_str!("../../fixtures/sim-7/cluster.toml");
-const SSH: &str = include_str!("../../fixtures/ssh-7/cluster.toml");
+const LOCAL: &str = include_str!("templates/local.toml");
+const SIM: &str = include_str!("templates/sim.toml");
+const SSH: &str = include_str!("templates/ssh.toml");
 
 /// The version of Kubernetes in these texts. It is the newest that the platform allows.
 const FOR_PLATFORM: KubeVersion = KubeVersion { minor: 29, patch: 15 };
 
 /// The schema is part of the program, so editors need no network.
-const SCHEMA: &str = include_str!("../../docs/cluster.schema.json");
+const SCHEMA: &str = include_str!("cluster.schema.json");
 const SCHEMA_NAME: &str = "cluster.schema.json";
 
 /// A line that the schema of every version of FMP contains. It distinguishes an older schema from other files.

@@ -4,7 +4,7 @@ use std::{fs::File, io, io::Read as _};
 
 use fmp_core::spec::Environment;
 
-const STAGES: &str = include_str!("stages.toml");
+const STAGES: &str = include_str!("templates/stages.toml");
 
 /// The folder of the archive, as `fmp platform pack` calls it by default.
 pub(super) const ARCHIVE: &str = "platform";

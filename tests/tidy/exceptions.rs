@@ -71,6 +71,7 @@ pub(super) const SLEEPS: &[Exception] = &[
 
 /// Paths that look like paths of a private computer but are not.
 pub(super) const PATHS: &[Exception] = &[
+    exception("src/init/templates/ssh.toml", HOME, "an example of a key's path"),
     exception("fixtures/ssh-7/cluster.toml", HOME, "an example of a key's path"),
     exception("tests/released/fixtures/ssh-7.toml", HOME, "the same file, as it was in the first release"),
     exception(REAL_MACHINES, HOME, "on a machine that the test makes"),

@@ -1,7 +1,7 @@
 //! All keys of `cluster.toml`, which can be found here by their paths.
 //!
 //! The decoder looks up each key here. The tests in `fmp-core/tests/keys/` generate `docs/CLUSTER_TOML.md` and
-//! `docs/cluster.schema.json` from the same tables. [`tables`] returns all tables.
+//! `src/init/cluster.schema.json` from the same tables. [`tables`] returns all tables.
 
 use std::collections::BTreeSet;
 

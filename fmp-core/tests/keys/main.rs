@@ -238,7 +238,7 @@ fn merge(into: &mut toml::Table, from: toml::Table) {
 
 #[test]
 fn the_page_and_the_schema_are_current() {
-    let files = [("docs/CLUSTER_TOML.md", page::markdown()), ("docs/cluster.schema.json", schema::tree().lines())];
+    let files = [("docs/CLUSTER_TOML.md", page::markdown()), ("src/init/cluster.schema.json", schema::tree().lines())];
     for (path, wanted) in files {
         let place = repository().join(path);
         if env::var("FMP_WRITE").is_ok() {
