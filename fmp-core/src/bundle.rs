@@ -20,8 +20,11 @@ use crate::{Digest, KubeVersion, os::Need, resource::full_reference};
 /// The format of a lock without programs of earlier versions.
 const FIRST_FORMAT: u32 = 1;
 
-/// The newest format of `bundle.lock`. It adds the tables `[earlier]`.
-const FORMAT: u32 = 2;
+/// The format that adds the tables `[earlier]`.
+const ROUTE_FORMAT: u32 = 2;
+
+/// The newest format of `bundle.lock`. It adds the sources `conda` and `quick`.
+const FORMAT: u32 = 3;
 
 /// The content of `bundle.lock`: one [`Entry`] for each artifact, sorted by name.
 ///
@@ -96,11 +99,15 @@ pub enum SourceKind {
     Compose,
     /// The artifact is an image made from Debian packages and their dependencies.
     Packages,
+    /// The artifact is a program from a package of conda-forge.
+    Conda,
+    /// The artifact was built from a Go module in less time, for trials: without optimisation, and perhaps with fewer plug-ins.
+    Quick,
 }
 
 /// The error for a text that is not a kind of source.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
-#[error("`{0}` is not a kind of source: url, go, c, deb, debs, file, compose or packages")]
+#[error("`{0}` is not a kind of source: url, conda, go, quick, c, deb, debs, file, compose or packages")]
 pub struct BadSourceKind(String);
 
 /// The name of an artifact. It consists of `a-z`, `0-9` and `-`, so it can be a file name, a TOML key and a part of a
@@ -126,7 +133,7 @@ pub enum LockError {
         source: toml::de::Error,
     },
     /// The lock has a format that this version of FMP does not read. Another release of FMP wrote it.
-    #[error("line {line} of the lock: format {found}, this version of fmp reads formats {FIRST_FORMAT} and {FORMAT}")]
+    #[error("line {line} of the lock: format {found}, this version of fmp reads formats {FIRST_FORMAT} to {FORMAT}")]
     Format {
         /// The number of the line that names the format, counted from 1.
         line: usize,
@@ -198,6 +205,17 @@ impl Lock {
         Digest::of(self.render())
     }
 
+    /// The oldest format that can express this lock. So a lock keeps its text and its digest in later releases.
+    fn format(&self) -> u32 {
+        if self.all_entries().any(|entry| matches!(entry.source, SourceKind::Conda | SourceKind::Quick)) {
+            FORMAT
+        } else if self.earlier.is_empty() {
+            FIRST_FORMAT
+        } else {
+            ROUTE_FORMAT
+        }
+    }
+
     /// The text of `bundle.lock`.
     pub fn render(&self) -> String {
         let mut text = String::from("# Written by `fmp bundle build`; digests are of the content, uncompressed.\n");
@@ -205,8 +223,7 @@ impl Lock {
             text.write_fmt(args).expect("writing to a String can't fail");
             text.push('\n');
         };
-        let format = if self.earlier.is_empty() { FIRST_FORMAT } else { FORMAT };
-        line(format_args!("format = {format}\nartifacts = {}", self.all_entries().count()));
+        line(format_args!("format = {}\nartifacts = {}", self.format(), self.all_entries().count()));
         let earlier = self.earlier.iter().map(|(version, lock)| (format!("earlier.\"{version}\""), lock));
         let tables: Vec<(String, &Self)> = [("artifact".to_owned(), self)].into_iter().chain(earlier).collect();
         let entries = tables.iter().flat_map(|(table, lock)| lock.entries().map(move |entry| (table, entry)));
@@ -420,8 +437,8 @@ mod tests {
         let text = sample().into_iter().collect::<Lock>().render();
         let line_of = |from: &str, to: &str| Lock::parse(&text.replacen(from, to, 1)).unwrap_err().to_string();
         assert_eq!(
-            line_of("format = 1", "format = 3"),
-            "line 2 of the lock: format 3, this version of fmp reads formats 1 and 2"
+            line_of("format = 1", "format = 4"),
+            "line 2 of the lock: format 4, this version of fmp reads formats 1 to 3"
         );
         for (from, to, line) in [
             ("size = 42", "size = 42\nsmell = 3", 10),

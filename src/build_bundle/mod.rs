@@ -47,6 +47,8 @@ pub enum Event {
     Progress(Progress),
     /// A download has advanced.
     Transfer(Transfer),
+    /// A compiler is still at work. The line says how far it is.
+    Compiling(String),
 }
 
 /// Fills the store with what the cluster of `spec` needs, or without a `spec` with everything. Writes the lock and returns it.
@@ -89,7 +91,8 @@ fn build(
     let progress = |progress| events(Event::Progress(progress));
     let transfers = |transfer| events(Event::Transfer(transfer));
     let make = |manifest: &Manifest, locked: Option<&Lock>| {
-        fmp_bundle::build_with(&store, &Tools::default(), manifest, locked, &progress, &transfers)
+        let compiling = |line| events(Event::Compiling(line));
+        fmp_bundle::build_verbosely(&store, &Tools::default(), manifest, locked, &progress, &transfers, &compiling)
             .map_err(miette::Report::new)
     };
     let built = make(&manifest, locked)?;

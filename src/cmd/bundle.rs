@@ -45,6 +45,7 @@ fn build(files: &Files, args: BundleBuildArgs) -> miette::Result<Exit> {
         Event::Note(line) => output::print_note(&line),
         Event::Progress(progress) => transfers.print_line(&progress.to_string()),
         Event::Transfer(transfer) => transfers.update_bar(&transfer),
+        Event::Compiling(line) => transfers.print_line(&line),
         _ => {}
     };
     let spec = build_bundle::read_spec(files, &options, &report)?.ok();

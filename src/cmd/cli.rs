@@ -496,7 +496,7 @@ pub(crate) struct BundleBuildArgs {
     /// The description of the bundle [default: bundle.toml in the folder of cluster.toml, else the built-in one]
     #[arg(long, value_name = "PATH")]
     pub(crate) manifest: Option<PathBuf>,
-    /// Prefer this kind of source: url, go, c, deb, debs, packages, file. Can be given several times, the most preferred one
+    /// Prefer this kind of source: url, conda, go, quick, c, deb, debs, packages, file. Can be given several times, the most preferred one
     /// first. By default release files are downloaded; where their server does not answer, programs are built from Go modules
     #[arg(long, value_name = "KIND")]
     pub(crate) from: Vec<String>,

@@ -131,6 +131,22 @@ pub fn build_with(
     progress: &dyn Fn(Progress),
     transfers: &(dyn Fn(Transfer) + Sync),
 ) -> Result<Lock, BuildError> {
+    build_verbosely(store, tools, manifest, locked, progress, transfers, &|_| {})
+}
+
+/// Builds a manifest like [`build_with`]. While a compiler works, `compiling` gets a line about its progress twice a minute.
+///
+/// # Errors
+/// The same errors as [`build`].
+pub fn build_verbosely(
+    store: &Store,
+    tools: &Tools,
+    manifest: &Manifest,
+    locked: Option<&Lock>,
+    progress: &dyn Fn(Progress),
+    transfers: &(dyn Fn(Transfer) + Sync),
+    compiling: &(dyn Fn(String) + Sync),
+) -> Result<Lock, BuildError> {
     let downloads = &Downloads::new(transfers);
     let jobs = manifest.releases.iter().map(|release| (release, manifest.chosen(release)));
     let (kept, jobs): (Vec<_>, Vec<_>) = jobs.partition(|job| locked.is_some_and(|locked| keeps(store, locked, job)));
@@ -138,7 +154,7 @@ pub fn build_with(
         jobs.into_iter().partition(|(_, source)| matches!(source, Source::Compose(_)));
     let mut lock = Lock::default();
     for jobs in [others, images] {
-        let context = BuildContext { tools, store, folder: &manifest.folder, made: &lock, downloads };
+        let context = BuildContext { tools, store, folder: &manifest.folder, made: &lock, downloads, compiling };
         let made = all(context, jobs, progress)?;
         lock.merge(made);
     }

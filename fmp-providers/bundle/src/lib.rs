@@ -43,10 +43,14 @@ mod tool;
 
 #[doc(hidden)]
 pub use archive_path::path_without_dots;
+#[doc(hidden)]
+pub use build::build_verbosely;
 pub use build::{BuildError, Change, Progress, Stage, build, build_with};
 pub use download::{DownloadError, Transfer};
 pub use hash::digest_of;
 pub use manifest::{BadRelease, Kept, Manifest, ManifestError, SelectError, Selected, Selection};
 pub use source::SourceError;
+#[doc(hidden)]
+pub use source::conda::installer as conda_installer;
 pub use store::{Damage, Fault, Store, StoreError, Stored};
 pub use tool::{ToolError, Tools};

@@ -4,9 +4,13 @@ use std::{
     io::{self, BufRead, BufReader, Read},
     path::{Path, PathBuf},
     process::{Command, Stdio},
-    sync::mpsc::{self, RecvTimeoutError},
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+        mpsc::{self, RecvTimeoutError},
+    },
     thread,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use crate::retry::retry;
@@ -96,6 +100,31 @@ pub enum ToolError {
 /// # Errors
 /// [`ToolError`] if the program can't be started, fails, or takes too long.
 pub(crate) fn run(command: &mut Command, limit: Duration) -> Result<String, ToolError> {
+    run_watched(command, limit, Watch::new(|_| false, &|_| {}))
+}
+
+/// How the progress of a compiler is counted and reported.
+#[derive(Clone, Copy)]
+pub(crate) struct Watch<'a> {
+    /// Whether a line of the error output only names a package that is being compiled. Errors do not show such lines.
+    is_progress: fn(&str) -> bool,
+    /// Gets the number of these lines so far.
+    report: &'a dyn Fn(usize),
+    interval: Duration,
+}
+
+impl<'a> Watch<'a> {
+    /// Reports twice a minute: often enough to show that the build goes on, and rarely enough for the log of a CI job.
+    pub(crate) const fn new(is_progress: fn(&str) -> bool, report: &'a dyn Fn(usize)) -> Self {
+        Self { is_progress, report, interval: Duration::from_secs(30) }
+    }
+}
+
+/// Runs a compiler like [`run`], and reports its progress.
+///
+/// # Errors
+/// The same errors as [`run`].
+pub(crate) fn run_watched(command: &mut Command, limit: Duration, watch: Watch<'_>) -> Result<String, ToolError> {
     let program = program_name(command);
     tracing::debug!(?command, "running");
     let start = |source| ToolError::Start { program: program.clone(), source };
@@ -103,18 +132,31 @@ pub(crate) fn run(command: &mut Command, limit: Duration) -> Result<String, Tool
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().map_err(start)?;
     let (send, ended) = mpsc::channel();
     let pipes = (child.stdout.take(), child.stderr.take());
+    let compiled = Arc::new(AtomicUsize::new(0));
+    let (counter, is_progress) = (Arc::clone(&compiled), watch.is_progress);
+    let is_message = move |line: &str| {
+        let counts = is_progress(line);
+        counter.fetch_add(counts.into(), Ordering::Relaxed);
+        !counts
+    };
     // This thread is not joined, because a child of the program may keep the pipes open after the program was killed.
     thread::spawn(move || {
-        let errors = thread::spawn(move || pipes.1.map(lines).unwrap_or_default());
-        let output = pipes.0.map(lines).unwrap_or_default();
+        let errors = thread::spawn(move || pipes.1.map(|pipe| lines(pipe, is_message)).unwrap_or_default());
+        let output = pipes.0.map(|pipe| lines(pipe, |_| true)).unwrap_or_default();
         // Sending fails if the time limit has passed, because then the receiver no longer exists.
         let _ = send.send((output, errors.join().unwrap_or_default()));
     });
-    let (output, errors) = match ended.recv_timeout(limit) {
-        Ok(text) => text,
-        Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => {
-            child.kill().and_then(|()| child.wait()).map_err(|source| wait_error(&program, source))?;
-            return Err(ToolError::Late { program, limit });
+    let began = Instant::now();
+    let (output, errors) = loop {
+        match ended.recv_timeout(limit.saturating_sub(began.elapsed()).min(watch.interval)) {
+            Ok(text) => break text,
+            Err(RecvTimeoutError::Timeout) if began.elapsed() < limit => {
+                (watch.report)(compiled.load(Ordering::Relaxed));
+            }
+            Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => {
+                child.kill().and_then(|()| child.wait()).map_err(|source| wait_error(&program, source))?;
+                return Err(ToolError::Late { program, limit });
+            }
         }
     };
     let status = child.wait().map_err(|source| wait_error(&program, source))?;
@@ -152,13 +194,14 @@ fn program_name(command: &Command) -> String {
     words.map(|word| word.to_string_lossy()).collect::<Vec<_>>().join(" ")
 }
 
-fn lines(pipe: impl Read) -> String {
+fn lines(pipe: impl Read, is_kept: impl Fn(&str) -> bool) -> String {
     let mut text = String::new();
     for line in BufReader::new(pipe).split(b'\n').map_while(Result::ok) {
         let line = String::from_utf8_lossy(&line);
         tracing::debug!("{line}");
-        text.push_str(&line);
-        text.push('\n');
+        if is_kept(&line) {
+            text.extend([&line, "\n"]);
+        }
     }
     text
 }
@@ -209,6 +252,18 @@ mod tests {
         let never = "echo x >>refused; echo 'reading it: 404 Not Found' >&2; exit 1";
         answers(never).unwrap_err();
         assert_eq!(std::fs::read_to_string(folder.path().join("refused")).unwrap(), "x\n");
+    }
+
+    #[test]
+    fn progress_is_reported_while_a_compiler_runs_and_is_no_part_of_its_error() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut compiler = Command::new("sh");
+        let script = "printf 'one\\nno such type\\ntwo\\n' >&2; until [ -e 2 ]; do :; done; exit 1";
+        compiler.args(["-c", script]).current_dir(folder.path());
+        let report = |count: usize| std::fs::write(folder.path().join(count.to_string()), "").unwrap();
+        let watch = Watch { interval: Duration::from_millis(5), ..Watch::new(|line| !line.contains(' '), &report) };
+        let error = run_watched(&mut compiler, Duration::from_mins(1), watch).unwrap_err().to_string();
+        assert!(error.ends_with("its last lines:\nno such type"), "{error}");
     }
 
     #[test]

@@ -97,6 +97,58 @@ fn a_second_build_with_the_same_inputs_builds_nothing() {
 }
 
 #[test]
+fn only_a_quick_build_has_fewer_plug_ins_and_a_lock_of_format_3() {
+    let dns = r#"
+        [release.dns]
+        version = "1.0.0"
+        go.module = "example.com/dns"
+        go.packages = { dns = "example.com/dns" }
+        go.quick = { run = "example.com/dns/core", plugins = ["example.com/dns/cache"] }
+    "#;
+    let site = Site::new();
+    let usual = site.build("go", dns, None).0.unwrap();
+    assert_eq!(site.text(&usual, "dns"), "built from example.com/dns\n");
+    assert!(usual.render().contains("\nformat = 1\n"));
+
+    let quick = site.build("go", &format!("prefer = ['quick']\n{dns}"), None).0.unwrap();
+    let program = site.text(&quick, "dns");
+    assert!(program.starts_with("built from fmp.local/dns without optimisation: package main"), "{program}");
+    assert!(program.contains("import _ \"example.com/dns/cache\""), "{program}");
+    assert!(quick.render().contains("\nformat = 3\n"));
+    assert_eq!(Lock::parse(&quick.render()).unwrap(), quick);
+
+    let (kept, _) = Manifest::parse(dns).unwrap().preferring(SourceKind::Quick).following(&usual).unwrap();
+    assert_eq!(kept.outline().entry("dns").unwrap().source, SourceKind::Go, "a lock keeps its source");
+}
+
+#[test]
+fn conda_is_a_source_only_on_request_and_for_its_versions() {
+    let source = |manifest: Manifest, version: &str| {
+        manifest.for_kubernetes(version.parse().unwrap()).unwrap().outline().entry("kubelet").unwrap().source
+    };
+    let preferring = Manifest::shipped().preferring(SourceKind::Conda);
+    assert_eq!(source(Manifest::shipped(), "1.34.3"), SourceKind::Url);
+    assert_eq!(source(preferring.clone(), "1.34.3"), SourceKind::Conda);
+    assert_eq!(source(preferring, "1.34.2"), SourceKind::Url);
+}
+
+#[test]
+fn a_quick_coredns_has_the_plug_ins_that_clusters_use() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../fmp-core/components/coredns");
+    let read = |name| fs::read_to_string(folder.join(name)).unwrap();
+    let manifests = read("coredns.yaml");
+    let usual = manifests.split("Corefile: |").nth(1).unwrap().split("---").next().unwrap().replace("\n    ", "\n");
+    let both = usual + &read("Corefile.isolated");
+    let directives = both.lines().filter_map(|line| line.strip_prefix("    ")?.split(' ').next());
+    let used: Vec<&str> = directives.filter(|word| !["", "}"].contains(word)).collect();
+    assert!(used.contains(&"forward") && used.contains(&"template"), "{used:?}");
+    for name in used {
+        let package = format!("/plugin/{}\"", name.replace("prometheus", "metrics"));
+        assert!(Manifest::SHIPPED.contains(&package), "{name}");
+    }
+}
+
+#[test]
 fn a_corrupted_file_is_built_again() {
     let site = Site::new();
     let lock = site.build("go", GO, None).0.unwrap();

@@ -15,8 +15,8 @@ use fmp_core::{
 use serde::Deserialize;
 
 use super::{
-    Account, BadRelease, CFile, Cgo, Compose, DebFile, Debs, Download, GoModule, Manifest, ManifestError, Packages,
-    Release, Source,
+    Account, BadRelease, CFile, Cgo, Compose, DebFile, Debs, Download, GoMain, GoModule, Manifest, ManifestError,
+    Packages, Quick, Release, Source,
 };
 use crate::hash::digest_from_text;
 
@@ -39,6 +39,7 @@ struct RawRelease {
     #[serde(default)]
     artifacts: Vec<ArtifactName>,
     url: Option<RawUrl>,
+    conda: Option<RawConda>,
     go: Option<RawGo>,
     c: Option<RawC>,
     deb: Option<RawDeb>,
@@ -65,6 +66,14 @@ struct RawUrl {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
+struct RawConda {
+    packages: Vec<String>,
+    /// The versions that conda-forge has. Other versions of the release lack this source.
+    versions: Vec<String>,
+}
+
+#[derive(Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
 struct RawGo {
     module: String,
     packages: BTreeMap<ArtifactName, String>,
@@ -74,9 +83,10 @@ struct RawGo {
     #[serde(default)]
     tags: Vec<String>,
     staging: Option<String>,
+    quick: Option<GoMain>,
 }
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum RawCgo {
     Static,
@@ -177,6 +187,11 @@ pub(super) fn manifest(text: &str, versions: &Versions) -> Result<Manifest, Mani
     })
 }
 
+/// Returns the versions in which `release` has the source `conda`.
+pub(super) fn conda_versions(text: &str, release: &str) -> Option<Vec<String>> {
+    Some(toml::from_str::<RawManifest>(text).ok()?.release.remove(release)?.conda?.versions)
+}
+
 impl RawManifest {
     /// Gives the releases the versions that `[from-kubernetes]` has for the version of Kubernetes. Removes releases that have
     /// a version only with a later Kubernetes, unless `versions` has one.
@@ -225,12 +240,12 @@ pub(super) fn check_names(releases: &[Release]) -> Result<(), ManifestError> {
 
 impl RawRelease {
     fn release(self, name: &ArtifactName) -> Result<Release, BadRelease> {
-        let Self { version, image, artifacts, url, go, c, deb, debs, file, compose, packages, fmp } = self;
+        let Self { version, image, artifacts, url, conda, go, c, deb, debs, file, compose, packages, fmp } = self;
         if let Some(debs) = debs {
             // Each package in `debs` has its own version. The names of the packages are known only after apt has resolved them.
             let others = [url.is_some(), go.is_some(), c.is_some(), deb.is_some(), file.is_some(), compose.is_some()];
             let others = others.into_iter().chain([packages.is_some(), version.is_some(), image.is_some(), fmp]);
-            if others.chain([!artifacts.is_empty()]).any(|other| other) {
+            if others.chain([conda.is_some(), !artifacts.is_empty()]).any(|other| other) {
                 return Err(BadRelease::Debs);
             }
             let (name, sources) = (name.clone(), vec![debs.source()?]);
@@ -243,7 +258,9 @@ impl RawRelease {
         let kind = image.map(|image| image_kind(&words.fill(&image, None)?)).transpose()?.unwrap_or(Kind::Binary);
         let sources = [
             url.map(|raw| raw.source(&words)),
-            go.map(|raw| raw.source(&words)),
+            conda.filter(|raw| raw.versions.contains(&recorded_version)).map(RawConda::source),
+            go.clone().map(|raw| raw.module(&words).map(Source::Go)),
+            go.map(|raw| raw.quick_source(&words, name)),
             c.map(|raw| raw.source(&words)),
             deb.map(|raw| raw.source(&words)),
             // `file` comes before `fmp`. Both have the kind `file`, and the user's own file takes precedence.
@@ -289,11 +306,26 @@ impl RawUrl {
     }
 }
 
+impl RawConda {
+    fn source(self) -> Result<Source, BadRelease> {
+        self.packages.into_iter().map(package_name).collect::<Result<_, _>>().map(Source::Conda)
+    }
+}
+
 impl RawGo {
-    fn source(self, words: &Placeholders<'_>) -> Result<Source, BadRelease> {
+    fn quick_source(mut self, words: &Placeholders<'_>, release: &ArtifactName) -> Result<Source, BadRelease> {
+        let main = self.quick.take();
+        if main.is_some() {
+            words.check_single_artifact("go.quick")?;
+            self.packages.values_mut().for_each(|package| *package = GoModule::wrapper(release));
+        }
+        Ok(Source::Go(GoModule { quick: Some(Quick { main }), ..self.module(words)? }))
+    }
+
+    fn module(self, words: &Placeholders<'_>) -> Result<GoModule, BadRelease> {
         let fill = |flag: &String| words.fill(flag, None);
         let packages = self.packages.into_iter().map(|(name, package)| Ok((name, fill(&package)?)));
-        Ok(Source::Go(GoModule {
+        Ok(GoModule {
             version: format!("v{}", without_v(words.version)),
             packages: words.match_artifacts(packages.collect::<Result<_, BadRelease>>()?, "go.packages")?,
             ldflags: self.ldflags.iter().map(fill).collect::<Result<Vec<_>, _>>()?.join(" "),
@@ -301,7 +333,8 @@ impl RawGo {
             staging: self.staging.as_ref().map(fill).transpose()?,
             module: fill(&self.module)?,
             tags: self.tags,
-        }))
+            quick: None,
+        })
     }
 }
 
@@ -383,7 +416,7 @@ const fn is_plain(c: u8) -> bool {
     c.is_ascii_lowercase() || c.is_ascii_digit()
 }
 
-/// Checks the name of a Debian package. The name becomes an argument of apt-get, so its first character must not look like the
+/// Checks the name of a package. The name becomes an argument of its installer, so its first character must not look like the
 /// beginning of an option.
 fn package_name(name: String) -> Result<String, BadRelease> {
     let named = name.bytes().next().is_some_and(is_plain);

@@ -19,20 +19,20 @@ use std::{
 };
 
 use fmp_core::{
-    Digest,
+    Digest, KubeVersion,
     bundle::{ArtifactName, Entry, Kind, Lock, SourceKind},
     os::Need,
     text,
 };
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 pub use error::{BadRelease, ManifestError};
 pub use locked::Kept;
 pub use select::{SelectError, Selected, Selection};
 
 /// The default order of sources, the most preferred first: files from a person, then releases of the project or of Debian, then
-/// builds on this computer.
-const ORDER: [SourceKind; 8] = [
+/// builds on this computer. The sources for trials come last, so they are used only on request.
+const ORDER: [SourceKind; 10] = [
     SourceKind::File,
     SourceKind::Url,
     SourceKind::Deb,
@@ -41,6 +41,8 @@ const ORDER: [SourceKind; 8] = [
     SourceKind::Go,
     SourceKind::C,
     SourceKind::Compose,
+    SourceKind::Conda,
+    SourceKind::Quick,
 ];
 
 /// The content of a `bundle.toml`, which describes a bundle.
@@ -84,6 +86,8 @@ pub(crate) struct Release {
 #[derive(Debug, Clone, Serialize)]
 pub(crate) enum Source {
     Url(BTreeMap<ArtifactName, Download>),
+    /// The names of packages of conda-forge.
+    Conda(Vec<String>),
     Go(GoModule),
     C(CFile),
     Deb(DebFile),
@@ -124,6 +128,32 @@ pub(crate) struct GoModule {
     pub(crate) tags: Vec<String>,
     /// The version of the modules that Kubernetes has in its own folder `staging/`.
     pub(crate) staging: Option<String>,
+    /// Makes this the source `quick` instead of `go`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) quick: Option<Quick>,
+}
+
+impl GoModule {
+    /// The path of the small module that FMP writes around the wanted one.
+    pub(crate) fn wrapper(release: &ArtifactName) -> String {
+        format!("fmp.local/{release}")
+    }
+}
+
+/// A build without optimisation.
+#[derive(Debug, Clone, Serialize)]
+pub(crate) struct Quick {
+    pub(crate) main: Option<GoMain>,
+}
+
+/// A program with fewer plug-ins, which replaces the main package of a module.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct GoMain {
+    /// The package with the function `Run`, which is the program.
+    pub(crate) run: String,
+    /// The packages that register themselves when they are imported.
+    pub(crate) plugins: Vec<String>,
 }
 
 /// Whether a Go program contains C code.
@@ -261,13 +291,19 @@ impl Manifest {
     #[must_use]
     pub fn preferring(mut self, kind: SourceKind) -> Self {
         // A person who prefers to build programs also wants images made from these programs instead of downloaded images.
-        if kind == SourceKind::Go
+        if matches!(kind, SourceKind::Go | SourceKind::Quick)
             && let Some(url) = self.prefer.iter().position(|kind| *kind == SourceKind::Url)
         {
             self.prefer.insert(url, SourceKind::Compose);
         }
         self.prefer.insert(0, kind);
         self
+    }
+
+    /// Returns the newest version of Kubernetes that has the source `conda`.
+    #[doc(hidden)]
+    pub fn newest_kubernetes_from_conda(&self) -> Option<KubeVersion> {
+        decode::conda_versions(&self.text, "kubernetes")?.iter().filter_map(|version| version.parse().ok()).max()
     }
 
     /// Leaves out the releases `names` and the images made from them. An existing lock keeps its entries for these releases.
@@ -351,6 +387,7 @@ impl Source {
         match self {
             Self::Compose(image) => Some(&image.from),
             Self::Url(_)
+            | Self::Conda(_)
             | Self::Go(_)
             | Self::C(_)
             | Self::Deb(_)
@@ -365,7 +402,9 @@ impl Source {
     pub(crate) const fn kind(&self) -> SourceKind {
         match self {
             Self::Url(_) => SourceKind::Url,
-            Self::Go(_) => SourceKind::Go,
+            Self::Conda(_) => SourceKind::Conda,
+            Self::Go(GoModule { quick: None, .. }) => SourceKind::Go,
+            Self::Go(GoModule { quick: Some(_), .. }) => SourceKind::Quick,
             Self::C(_) => SourceKind::C,
             Self::Deb(_) => SourceKind::Deb,
             Self::Debs(_) => SourceKind::Debs,

@@ -53,7 +53,8 @@ impl Source {
     fn urls(&self) -> Box<dyn Iterator<Item = &str> + '_> {
         match self {
             Self::Url(downloads) => Box::new(downloads.values().map(|download| download.url.as_str())),
-            Self::Go(_)
+            Self::Conda(_)
+            | Self::Go(_)
             | Self::C(_)
             | Self::Deb(_)
             | Self::Debs(_)

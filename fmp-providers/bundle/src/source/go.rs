@@ -6,7 +6,7 @@
 //! site.
 
 use std::{
-    fs,
+    env, fs,
     path::{Path, PathBuf},
     process::Command,
     time::Duration,
@@ -17,8 +17,8 @@ use serde::Deserialize;
 
 use super::{BuildContext, Files, SourceError};
 use crate::{
-    manifest::{Cgo, GoModule},
-    tool,
+    manifest::{Cgo, GoMain, GoModule},
+    tool::{self, Watch},
 };
 
 /// The time limit for a build. Building Kubernetes takes a quarter of an hour on two processors with an empty build cache. A
@@ -33,6 +33,10 @@ const PAUSES: [Duration; 3] = [Duration::from_secs(2), Duration::from_secs(10), 
 
 /// The time limit for the question which version a toolchain has.
 const VERSION_LIMIT: Duration = Duration::from_secs(30);
+
+/// The flags of the source `quick`: no inlining, optimisation or debug information. The standard library stays optimised, because
+/// programs spend most of their time there.
+const QUICK_FLAGS: [&str; 2] = ["-gcflags=all=-N -l -dwarf=false", "-gcflags=std=-dwarf=false"];
 
 /// The output of `go mod download -json` about one module.
 #[derive(Deserialize)]
@@ -77,6 +81,10 @@ pub(super) fn make(
 ) -> Result<Files, SourceError> {
     let path = scratch.join("go.mod");
     fs::write(&path, go_mod(context, release, module)?).map_err(SourceError::file(&path))?;
+    if let Some(main) = module.quick.as_ref().and_then(|quick| quick.main.as_ref()) {
+        let path = scratch.join("main.go");
+        fs::write(&path, main_go(main)).map_err(SourceError::file(&path))?;
+    }
     let bin = scratch.join("bin");
     fs::create_dir(&bin).map_err(SourceError::file(&bin))?;
     let (cgo, link) = match module.cgo {
@@ -91,13 +99,16 @@ pub(super) fn make(
     let tags = format!("-tags={}", module.tags.join(","));
     // Listing all packages downloads their modules, and `fetch` repeats failed downloads. The build itself then needs no network.
     let mut list = command();
-    list.args(["list", &tags, "-deps", "-f", ""]).args(module.packages.values());
-    tool::fetch(&mut list, DOWNLOAD_LIMIT, &PAUSES)?;
+    list.args(["list", &tags, "-deps"]).args(module.packages.values());
+    let total = tool::fetch(&mut list, DOWNLOAD_LIMIT, &PAUSES)?.lines().count();
     let mut go = command();
-    go.args(["build", &tags, "-trimpath", "-ldflags"]).arg(format!("{}{link}", module.ldflags));
+    go.args(["build", "-v", &tags, "-trimpath", "-ldflags"]).arg(format!("{}{link}", module.ldflags));
+    go.args(module.quick.iter().flat_map(|_| QUICK_FLAGS));
     // `bin` gets a trailing slash. So Go treats `bin` as a folder, even if only one package is built.
     go.arg("-o").arg(bin.join("")).args(module.packages.values());
-    tool::run(&mut go, BUILD_LIMIT)?;
+    // `-v` prints the path of each package that is not in Go's cache.
+    let report = |count| (context.compiling)(format!("{release}: compiling package {count} of at most {total}"));
+    tool::run_watched(&mut go, BUILD_LIMIT, Watch::new(|line| !line.contains([' ', '\t']), &report))?;
     Ok(module.packages.iter().map(|(name, package)| (name.clone(), bin.join(program_name(package)))).collect())
 }
 
@@ -107,7 +118,17 @@ fn command(context: BuildContext<'_>) -> Command {
     let mut go = Command::new(&context.tools.go);
     go.env("GOFLAGS", "-mod=mod -buildvcs=false").env("GOWORK", "off").env("GO111MODULE", "on");
     go.env("GOOS", "linux").env("GOARCH", "amd64").env("GOAMD64", "v1").env("GOEXPERIMENT", "");
+    // The compiler then collects its garbage less often, until it needs much memory. Its result stays the same.
+    if env::var_os("GOGC").is_none() {
+        go.env("GOGC", "800").env("GOMEMLIMIT", "1500MiB");
+    }
     go
+}
+
+/// Returns the source of a program that has only the listed plug-ins.
+fn main_go(GoMain { run, plugins }: &GoMain) -> String {
+    let imports: String = plugins.iter().map(|plugin| format!("import _ {plugin:?}\n")).collect();
+    format!("package main\n\n{imports}import program {run:?}\n\nfunc main() {{ program.Run() }}\n")
 }
 
 /// Returns the `go.mod` of the small module that requires the wanted one. Go raises the language version in this file if a
@@ -118,7 +139,7 @@ fn go_mod(context: BuildContext<'_>, release: &ArtifactName, module: &GoModule) 
     let theirs = fs::read_to_string(&theirs).map_err(SourceError::file(&theirs))?;
     let staging = staging.iter().flat_map(|staging| staged_modules(&theirs).map(move |name| (name, staging)));
     let staged = staging.map(|(name, staging)| format!("replace {name} => {name} {staging}"));
-    let head = format!("module fmp.local/{release}\n\ngo 1.21\n\nrequire {path} {version}\n");
+    let head = format!("module {}\n\ngo 1.21\n\nrequire {path} {version}\n", GoModule::wrapper(release));
     Ok(kept_directives(&theirs).chain(staged).fold(head, |text, line| text + "\n" + &line + "\n"))
 }
 

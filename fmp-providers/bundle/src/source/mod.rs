@@ -5,6 +5,7 @@
 //! kind is a new variant of [`Source`](crate::manifest::Source); the compiler then shows all places that have to handle it.
 
 mod c;
+pub(crate) mod conda;
 mod deb;
 mod debs;
 mod file;
@@ -37,7 +38,7 @@ use crate::{
 };
 
 /// All programs, folders and earlier results that a source needs for its work.
-#[derive(Debug, Clone, Copy)]
+#[derive(Clone, Copy)]
 pub(crate) struct BuildContext<'a> {
     pub(crate) tools: &'a Tools,
     pub(crate) store: &'a Store,
@@ -46,6 +47,8 @@ pub(crate) struct BuildContext<'a> {
     /// The programs that are already built. Images are made from these programs.
     pub(crate) made: &'a Lock,
     pub(crate) downloads: &'a Downloads<'a>,
+    /// Gets lines about the progress of compilers.
+    pub(crate) compiling: &'a (dyn Fn(String) + Sync),
 }
 
 impl BuildContext<'_> {
@@ -244,13 +247,16 @@ impl SourceError {
 /// compilers and digests of files.
 pub(crate) fn inputs(context: BuildContext<'_>, source: &Source) -> Result<String, SourceError> {
     match source {
-        // Cargo detects changes of the sources itself.
-        Source::Own => Ok(String::new()),
+        // Cargo detects changes of our own sources itself.
         // Downloads have no further inputs. Repeating a download would be useless, because the lock would refuse different
         // content. For the platform's archive, `source` already contains the digests of the files.
-        Source::Url(_) | Source::Deb(_) | Source::Debs(_) | Source::Packages(_) | Source::Archived(_) => {
-            Ok(String::new())
-        }
+        Source::Own
+        | Source::Url(_)
+        | Source::Conda(_)
+        | Source::Deb(_)
+        | Source::Debs(_)
+        | Source::Packages(_)
+        | Source::Archived(_) => Ok(String::new()),
         Source::Go(module) => go::inputs(context, module),
         Source::C(_) => c::inputs(context),
         Source::File(files) => file::inputs(context, files),
@@ -269,10 +275,11 @@ pub(crate) fn make(
         Source::Debs(debs) => return debs::make(context, debs, scratch),
         Source::Url(downloads) => url::make(context, &release.kind, downloads, scratch)?,
         Source::Go(module) => go::make(context, &release.name, module, scratch)?,
+        Source::Conda(packages) => conda::make(release, packages, scratch)?,
         Source::C(file) => single_file(release, c::make(context, file, scratch)?),
         Source::Deb(file) => single_file(release, deb::make(context, file, &release.version, scratch)?),
         Source::File(files) => file::make(context, files),
-        Source::Own => single_file(release, own::make(release.name.as_str())?),
+        Source::Own => single_file(release, own::make(context, release.name.as_str())?),
         Source::Archived(archived) => single_file(release, file::archived(context, archived)?),
         Source::Compose(compose) => single_file(release, image::make(context, &release.kind, compose, scratch)?),
         Source::Packages(packages) => {

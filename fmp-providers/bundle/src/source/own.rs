@@ -10,8 +10,8 @@ use std::{
     time::Duration,
 };
 
-use super::SourceError;
-use crate::tool;
+use super::{BuildContext, SourceError};
+use crate::tool::{self, Watch};
 
 /// The time limit for a build. It takes two minutes on two processors, most of it for cryptography and TLS.
 const BUILD_LIMIT: Duration = Duration::from_mins(30);
@@ -23,10 +23,10 @@ const PLATFORM: &str = "x86_64-unknown-linux-gnu";
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
 /// Returns the path of the program `name`.
-pub(super) fn make(name: &str) -> Result<PathBuf, SourceError> {
+pub(super) fn make(context: BuildContext<'_>, name: &str) -> Result<PathBuf, SourceError> {
     match env::current_exe().ok().and_then(|program| installed(&program, name)) {
         Some(program) => Ok(program),
-        None => build(Path::new(SOURCES), name),
+        None => build(context, Path::new(SOURCES), name),
     }
 }
 
@@ -56,7 +56,7 @@ fn is_static(program: &[u8]) -> bool {
 /// Builds the program with cargo, which does nothing if it has built the same sources before.
 ///
 /// The result depends only on the sources and the Rust toolchain: folders of this computer don't appear in it.
-fn build(sources: &Path, name: &str) -> Result<PathBuf, SourceError> {
+fn build(context: BuildContext<'_>, sources: &Path, name: &str) -> Result<PathBuf, SourceError> {
     let sources = sources.canonicalize().map_err(SourceError::file(sources))?;
     let folder = env::var_os("CARGO_TARGET_DIR").map_or_else(|| sources.join("target"), |folder| sources.join(folder));
     // In a folder of its own, the build does not wait for another one that builds `fmp`.
@@ -70,11 +70,16 @@ fn build(sources: &Path, name: &str) -> Result<PathBuf, SourceError> {
     let mut cargo = Command::new("cargo");
     cargo
         .current_dir(&sources)
-        .args(["build", "--quiet", "--locked", "--profile", "host", "--target", PLATFORM, "--package", name])
+        .args(["build", "--color=never", "--locked", "--profile", "host", "--target", PLATFORM, "--package", name])
         .arg("--target-dir")
         .arg(&folder)
         .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
-    tool::run(&mut cargo, BUILD_LIMIT)?;
+    let report = |count| (context.compiling)(format!("{name}: compiling crate {count}"));
+    tool::run_watched(
+        &mut cargo,
+        BUILD_LIMIT,
+        Watch::new(|line| line.trim_start().starts_with("Compiling "), &report),
+    )?;
     let program = folder.join(PLATFORM).join("host").join(name);
     match program.try_exists() {
         Ok(true) => Ok(program),
