@@ -1,5 +1,5 @@
 //! Manages local machines without a cluster: `machines CLUSTER PREFIX up N | down | cut NODE | on NODE | exec NODE PROGRAM
-//! ARGUMENT… | check | measure`.
+//! ARGUMENT… | check | measure | prepare`.
 //!
 //! The program needs root's rights. `PREFIX` is the first three parts of the machines' addresses, such as `198.18.7`.
 
@@ -22,6 +22,7 @@ async fn main() -> Result<(), Failed> {
     let local = Local::new(cluster);
     match rest {
         ["up", count] => up(&local, prefix, count.parse()?).await,
+        ["prepare"] => Ok(local.prepare().await?),
         ["down"] => down(&local).await,
         ["cut", node] => say(&local.cut_power(&node.parse()?).await?),
         ["on", node] => say(&local.switch_on(&node.parse()?).await?),
@@ -29,7 +30,10 @@ async fn main() -> Result<(), Failed> {
         ["exec", node, program, args @ ..] => exec(&local, &node.parse()?, program, args).await,
         ["check"] => check(&local).await,
         ["measure"] => measure(&local).await,
-        _ => Err("up N | down | cut NODE | on NODE | list | exec NODE PROGRAM ARGUMENT… | check | measure".into()),
+        _ => {
+            Err("up N | down | cut NODE | on NODE | list | exec NODE PROGRAM ARGUMENT… | check | measure | prepare"
+                .into())
+        }
     }
 }
 

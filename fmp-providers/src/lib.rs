@@ -8,5 +8,7 @@ pub mod environment;
 pub mod hosts;
 pub mod memory;
 pub mod pki;
+#[cfg(test)]
+mod prerequisites;
 pub mod simulated;
 pub mod transport;

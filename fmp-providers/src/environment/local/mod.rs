@@ -101,6 +101,16 @@ impl Local {
         Ok(machines)
     }
 
+    /// Builds the file system of containers now, so that the first machine does not wait for it.
+    ///
+    /// # Errors
+    /// See [`EnvironmentError`].
+    #[doc(hidden)]
+    pub async fn prepare(&self) -> Result<(), EnvironmentError> {
+        preflight(missing_programs())?;
+        base::ensure(&self.cache).await.map(drop)
+    }
+
     /// Creates a machine, switches it on, and returns when its SSH server answers. An existing machine is only switched on.
     ///
     /// # Errors
@@ -111,7 +121,8 @@ impl Local {
         address: Ipv4Addr,
         vm: Option<&VirtualMachine>,
     ) -> Result<Done, EnvironmentError> {
-        preflight(if vm.is_some() { missing_for_vms() } else { missing_programs() })?;
+        let missing_for = |vm| missing_for_vms().into_iter().filter(|program| vm::needs(vm, program)).collect();
+        preflight(vm.map_or_else(missing_programs, missing_for))?;
         let _one_at_a_time = self.lock_machine(node).await?;
         let machine = self.machine(node);
         match machine.address() {
@@ -122,7 +133,7 @@ impl Local {
             None => self.check_address_is_free(address)?,
         }
         let _others_may_too = self.lock_cluster(LockMode::Shared).await?;
-        let from = if vm.is_some() { vm::ensure(&self.cache).await } else { base::ensure(&self.cache).await }?;
+        let from = if let Some(vm) = vm { vm::ensure(&self.cache, vm).await } else { base::ensure(&self.cache).await }?;
         let like = vm.map_or(MachineBase::Base(&from), |vm| MachineBase::Vm { image: &from, vm });
         let operator = self.operator_key(address).await?;
         machine.create(like, address, &operator).await?;

@@ -116,6 +116,9 @@ mod tests {
             assert!(is_mount_point(&machine.join("root")).unwrap());
             return remove(&machine).await.unwrap();
         }
+        if !crate::prerequisites::has_user_namespaces() {
+            return;
+        }
         let folder = tempfile::tempdir().unwrap();
         for path in ["theirs", "disk/machine/root"] {
             fs::create_dir_all(folder.path().join(path)).unwrap();

@@ -73,7 +73,7 @@ pub(super) fn arguments(folder: &Path) -> Result<Vec<String>, EnvironmentError> 
     Ok(serials.into_iter().flat_map(arguments).collect())
 }
 
-fn path(folder: &Path, serial: &Serial) -> PathBuf {
+pub(super) fn path(folder: &Path, serial: &Serial) -> PathBuf {
     folder.join(FOLDER).join(serial.as_str())
 }
 

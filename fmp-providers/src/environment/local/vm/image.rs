@@ -8,12 +8,17 @@ use std::{
     time::Duration,
 };
 
-use super::super::{
-    EnvironmentError,
-    base::{self, System},
-    error::file,
-    mounts,
-    tool::{self, arg},
+use fmp_core::{Digest, resource::VirtualMachine};
+
+use super::{
+    super::{
+        EnvironmentError,
+        base::{self, System},
+        error::file,
+        mounts,
+        tool::{self, arg},
+    },
+    uml,
 };
 
 /// The name of the link in a machine's folder. The link leads to the image from which the machine was created.
@@ -24,10 +29,12 @@ pub(super) const DISK: &str = "system.raw";
 pub(super) const KERNEL: &str = "vmlinuz";
 pub(super) const INITRD: &str = "initrd.img";
 
-/// The packages that virtual machines have in addition to the packages of containers: a kernel, device management, and programs
-/// for volumes and for NFS.
-const PACKAGES: &[&str] =
-    &["initramfs-tools", "linux-image-cloud-amd64", "lvm2", "nfs-common", "nfs-kernel-server", "udev", "xfsprogs"];
+/// The packages of the kernel that QEMU starts.
+const KERNEL_PACKAGES: &[&str] = &["initramfs-tools", "linux-image-cloud-amd64"];
+
+/// The packages that virtual machines have in addition to the packages of containers: device management, and programs for volumes
+/// and for NFS.
+const PACKAGES: &[&str] = &["lvm2", "nfs-common", "nfs-kernel-server", "udev", "xfsprogs"];
 
 /// The units that are masked in virtual machines. Nightly maintenance would change a machine from day to day. The cluster has its
 /// own haproxy. The console is not used for logins. A machine is an NFS server only after a person has unmasked that unit.
@@ -57,29 +64,41 @@ const SYSTEM_DISK_SIZE: &str = "8G";
 /// The time limit for creating the file system. Creating it takes a minute on a slow disk.
 const FORMAT_TIMEOUT: Duration = Duration::from_mins(10);
 
-/// Returns the folder of the image in `cache`. Builds the image if the folder does not exist.
-pub(in super::super) async fn ensure(cache: &Path) -> Result<PathBuf, EnvironmentError> {
+/// Returns the folder of the image for `vm` in `cache`. Builds the image if the folder does not exist.
+pub(in super::super) async fn ensure(cache: &Path, vm: &VirtualMachine) -> Result<PathBuf, EnvironmentError> {
+    let uml = uml::folder_for(vm);
     let own = [(base::UNIT, include_str!("fmp-machine.service")), CIPHERS];
+    let kernel_packages = KERNEL_PACKAGES.iter().filter(|_| uml.is_none());
     let system = System {
-        packages: base::PACKAGES.iter().chain(PACKAGES).copied().collect(),
+        packages: base::PACKAGES.iter().chain(kernel_packages).chain(PACKAGES).copied().collect(),
         masked: MASKED_UNITS.to_vec(),
         files: own.iter().chain(base::FILES).copied().collect(),
     };
-    base::cached_folder(cache, "vm", system.key(), async |partial| {
+    let mut key = system.key();
+    if let Some(kernel) = uml.as_ref().map(|folder| folder.join(uml::KERNEL)) {
+        key = Digest::of(format!("{key} {}", fmp_bundle::digest_of(&kernel).map_err(file("reading", &kernel))?));
+    }
+    base::cached_folder(cache, "vm", key, async |partial| {
         tracing::info!(folder = %partial.display(), "building the image of virtual machines; this happens once");
-        build(&system, partial).await
+        build(&system, uml.as_deref(), partial).await
     })
     .await
 }
 
-async fn build(system: &System, folder: &Path) -> Result<(), EnvironmentError> {
+async fn build(system: &System, uml: Option<&Path>, folder: &Path) -> Result<(), EnvironmentError> {
     let root = folder.join("root");
     fs::create_dir_all(&root).map_err(file("creating", &root))?;
     system.build(&root).await?;
-    // Both names are Debian's links to the newest kernel and its initial RAM disk.
-    for name in [KERNEL, INITRD] {
-        let to = folder.join(name);
-        fs::copy(root.join(name), &to).map_err(file("copying", to))?;
+    let copy =
+        |from: &Path, name| fs::copy(from.join(name), folder.join(name)).map_err(file("copying", from.join(name)));
+    if let Some(uml) = uml {
+        copy(uml, uml::KERNEL)?;
+        let [from, to] = [uml, &root].map(|folder| folder.join(uml::MODULES));
+        tool::run("cp", &["--recursive", "--no-target-directory", arg(&from), arg(&to)], FORMAT_TIMEOUT).await?;
+    } else {
+        // Both names are Debian's links to the newest kernel and its initial RAM disk.
+        copy(&root, KERNEL)?;
+        copy(&root, INITRD)?;
     }
     // Each machine gets its own version of these files. debugfs can only write a file that does not exist in the image.
     for path in ["etc/hostname", "etc/hosts", "etc/resolv.conf"] {

@@ -1,13 +1,16 @@
 //! Runs virtual machines, which have their own kernel and disks. QEMU runs without acceleration, so that virtual machines work on
-//! any computer.
+//! any computer. [`uml`] is a faster way for tests.
 //!
 //! This module has only the parts that differ from a container: the image, the disks and the command.
 //! [`Machine`](super::machine::Machine) has the parts that both kinds of machines share.
 
 mod disks;
 mod image;
+mod uml;
 
 use std::{fs, net::Ipv4Addr, path::Path, time::Duration};
+
+use fmp_core::resource::VirtualMachine;
 
 pub(super) use self::{disks::create, image::ensure};
 use super::{EnvironmentError, tool::arg};
@@ -40,6 +43,11 @@ const FOR_EMULATION: &str = "tsc=reliable norandmaps highres=off mitigations=off
 /// The file in a machine's folder that names another device for the root file system, such as a logical volume.
 const ROOT: &str = "root-device";
 
+/// Whether a new machine needs `program`.
+pub(super) fn needs(vm: &VirtualMachine, program: &str) -> bool {
+    program != QEMU || uml::folder_for(vm).is_none()
+}
+
 /// Whether the machine in `folder` is a virtual machine.
 pub(super) fn is(folder: &Path) -> bool {
     folder.join(image::LINK).is_symlink()
@@ -51,6 +59,11 @@ pub(super) fn command(folder: &Path, cable: &str, address: Ipv4Addr) -> Result<V
     let image = folder.join(image::LINK);
     // The MAC address must differ between the machines of a network, so it contains the machine's address.
     let [a, b, c, d] = address.octets();
+    let mac = format!("02:00:{a:02x}:{b:02x}:{c:02x}:{d:02x}");
+    let kernel = image.join(uml::KERNEL);
+    if kernel.exists() {
+        return Ok(uml::command(&kernel, &disks::path(folder, &disks::system()), MEMORY, cable, &mac));
+    }
     let root = fs::read_to_string(folder.join(ROOT)).unwrap_or_else(|_| disks::system().disk());
     let plain = [
         QEMU,
@@ -81,7 +94,7 @@ pub(super) fn command(folder: &Path, cable: &str, address: Ipv4Addr) -> Result<V
         "-netdev".to_owned(),
         format!("tap,id=net,ifname={cable},script=no,downscript=no"),
         "-device".to_owned(),
-        format!("virtio-net-pci,netdev=net,mac=02:00:{a:02x}:{b:02x}:{c:02x}:{d:02x}"),
+        format!("virtio-net-pci,netdev=net,mac={mac}"),
         "-qmp".to_owned(),
         "unix:monitor,server=on,wait=off".to_owned(),
     ];
@@ -99,5 +112,16 @@ mod tests {
         let of = |last| command(folder.path(), "vb-vm-1", Ipv4Addr::new(198, 18, 0, last)).unwrap().join(" ");
         assert!(of(31).contains("mac=02:00:c6:12:00:1f") && of(32).contains("mac=02:00:c6:12:00:20"), "{}", of(31));
         assert!(of(31).contains("ifname=vb-vm-1,script=no"));
+    }
+
+    #[test]
+    fn a_machine_runs_the_kernel_of_its_image() {
+        let folder = tempfile::tempdir().unwrap();
+        let kernel = folder.path().join(image::LINK).join(uml::KERNEL);
+        fs::create_dir_all(kernel.parent().unwrap()).unwrap();
+        fs::write(&kernel, "").unwrap();
+        let words = command(folder.path(), "vb-vm-1", Ipv4Addr::new(198, 18, 0, 31)).unwrap();
+        assert_eq!(words[0], arg(&kernel));
+        assert!(words.contains(&"eth0=tuntap,vb-vm-1,02:00:c6:12:00:1f".to_owned()), "{words:?}");
     }
 }
