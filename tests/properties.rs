@@ -229,7 +229,7 @@ fn change_each_member(observed: &mut Observed, change: impl Fn(&mut fmp::core::o
 }
 
 #[tokio::test]
-async fn p5_facts_outside_the_basis_may_change() {
+async fn thorough_p5_facts_outside_the_basis_may_change() {
     for file in files() {
         let (lab, plan) = cluster_with_edited_file(&file, second_main(&file)).await;
         let seen = lab.observed();
@@ -255,7 +255,7 @@ async fn p5_files_and_units_on_other_nodes_may_change() {
 }
 
 #[tokio::test]
-async fn p5_a_change_on_the_main_of_the_unit_makes_the_plan_stale() {
+async fn thorough_p5_a_change_on_the_main_of_the_unit_makes_the_plan_stale() {
     for file in files() {
         let main = second_main(&file);
         let (_, plan) = cluster_with_edited_file(&file, main).await;
@@ -408,7 +408,7 @@ async fn plans_on_facts_of_every_kind() -> Vec<(Plan, Observed)> {
 }
 
 #[tokio::test]
-async fn p5_a_change_of_any_fact_of_the_basis_makes_the_plan_stale_and_is_named() {
+async fn thorough_p5_a_change_of_any_fact_of_the_basis_makes_the_plan_stale_and_is_named() {
     let mut kinds = BTreeSet::new();
     for (plan, seen) in plans_on_facts_of_every_kind().await {
         assert_eq!(changed(&plan, &seen), []);

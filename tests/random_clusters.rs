@@ -65,7 +65,7 @@ fn the_random_clusters_differ_in_size_version_and_disks() {
 }
 
 #[tokio::test]
-async fn p1_the_order_of_tables_and_observations_changes_no_byte() {
+async fn thorough_p1_the_order_of_tables_and_observations_changes_no_byte() {
     for (shape, mut stream) in clusters() {
         let file = shape.file();
         let lab = Lab::in_sync(&file).await;

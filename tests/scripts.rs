@@ -62,7 +62,7 @@ fn a_run_without_enough_free_space_does_not_begin_and_says_how_much_it_needs() {
 
 #[test]
 fn existing_files_need_no_free_space() {
-    let folder = folder_with_test_disk(9);
+    let folder = folder_with_test_disk(4);
     let place = folder.path().join("target");
     assert!(!run(folder.path(), &format!("target={}; need_room", place.display())).status.success());
     fs::create_dir(&place).unwrap();
@@ -96,6 +96,11 @@ fn a_part_without_any_test_fails() {
     for says in ["ok. 0 passed; 0 failed; 3 ignored", "ok. 0 passed; 0 failed; 0 ignored"] {
         check_reported_result(says, "FAILED: no test of it ran", "0 passed, 1 failed");
     }
+}
+
+#[test]
+fn a_skipped_test_does_not_count_as_passed() {
+    check_reported_result("ok. 3 passed; 0 failed\\nskipped: it needs dnf", "ok", "2 passed, 0 failed, 1 skipped");
 }
 
 #[test]

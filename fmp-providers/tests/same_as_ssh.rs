@@ -272,7 +272,10 @@ fn fmp_accepts_what_ssh_accepts() {
     let programs = ["ssh", "ssh-keygen", "ssh-agent", "ssh-add"];
     let exists = |program: &&str| Command::new(program).arg("-?").output().is_ok();
     if !Path::new(SSHD).exists() || !programs.iter().all(exists) {
-        eprintln!("skipped: needs {SSHD} and {programs:?}");
+        assert!(env::var_os("CI").is_none(), "this test needs OpenSSH, and CI skips no test");
+        // The test harness would hide the output of `eprintln!`.
+        let line = b"\nskipped: fmp_accepts_what_ssh_accepts needs the client and the server of OpenSSH\n";
+        std::io::Write::write_all(&mut std::io::stderr(), line).unwrap();
         return;
     }
     let servers = start();

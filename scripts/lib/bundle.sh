@@ -13,15 +13,16 @@ unused=(
     busybox busybox-image packages
 )
 
-# Both packages are named each time: then cargo builds their common dependencies only once.
-build_filler() { cargo build --quiet --package fmp --package fmp-bundle --example build; }
-build_fmp() { cargo build --quiet --package fmp --package fmp-bundle --bin fmp; }
+# The example is named each time: then cargo chooses the features that the tests have, and builds dependencies only once.
+build_filler() { cargo build --locked --example build "$@"; }
+build_fmp() { build_filler --bin fmp "$@"; }
 
-# fill_store [SOURCE…] [without RELEASE…]: gets all releases from these kinds of sources. Without a SOURCE, it downloads release
-# files whose servers answer. Go and a C compiler are installed only if something has to be built here.
+# fill_store [--trial] [SOURCE…] [without RELEASE…]: gets all releases from these kinds of sources. Without a SOURCE, it downloads
+# release files whose servers answer. Go and a C compiler are installed only if something has to be built here.
 fill_store() {
-    local prepare='set -euo pipefail; . scripts/lib/common.sh; . scripts/lib/prerequisites.sh; need_sources'
-    "$target/debug/examples/build" --prepare "$prepare" "$bundle_lock" "$store" "$@"
+    local prepare='set -euo pipefail; . scripts/lib/common.sh; . scripts/lib/prerequisites.sh; need_sources' flags=()
+    [[ ${1-} != --trial ]] || { flags=("$1") && shift; }
+    "$target/debug/examples/build" --prepare "$prepare" "${flags[@]}" "$bundle_lock" "$store" "$@"
 }
 
 # locked_kubernetes: prints the version of Kubernetes in the lock.

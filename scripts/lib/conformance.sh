@@ -25,7 +25,7 @@ minutes=300
 reports=$work
 nodes=
 if [[ ${1-} == network-policies ]]; then
-    # Emulated processors need minutes for one spec, and probes would time out beside another spec.
+    # Virtual machines need minutes for one spec, and probes would time out beside another spec.
     processes=1 focus=Netpol minutes=480 reports=$work/$1 nodes=fixtures/real/policies/cluster.toml
 fi
 # The address of this computer in the network of the machines, and a port for the registry of the tests.
@@ -59,7 +59,7 @@ go_with() {
         sed -n "s|^\t\(k8s.io/[^ ]*\) => ./staging/.*|replace \1 => \1 v0.${1#1.}|p" "$(module_field "$1" GoMod)" >>"$module/go.mod"
     fi
     shift
-    (cd "$module" && GOFLAGS='-mod=mod -buildvcs=false -trimpath' GOWORK=off CGO_ENABLED=0 GOAMD64=v1 go "$@")
+    (cd "$module" && GOFLAGS='-mod=mod -buildvcs=false -trimpath' GOGC=${GOGC:-400} GOWORK=off CGO_ENABLED=0 GOAMD64=v1 go "$@")
 }
 
 build_tests() {

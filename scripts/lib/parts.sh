@@ -34,8 +34,8 @@ begin() {
 
 # finish NAME: waits for a part and counts its results. Prints the log if it failed.
 finish() {
-    local log=$logs/$1.log status seconds good bad results result=ok
-    wait "$(cat "$log.job")"
+    local log=$logs/$1.log status seconds good bad results left result=ok
+    follow "$(cat "$log.job")" "$1" "$log"
     rm "$log.job" "$log.pid"
     read -r status seconds <"$log.end"
     # A command's output is waited for. What runs beside this script keeps the lock of the run for a moment after its end.
@@ -54,8 +54,11 @@ finish() {
     elif [[ $good -eq 0 ]]; then
         good=1
     fi
+    # A test that can't run on this computer says so, and Rust's harness counts it as passed.
+    left=$(grep --count '^skipped: .* needs ' "$log" || true)
+    grep '^skipped: .* needs ' "$log" || true
     say "$1: $result"
-    count "$1" "$seconds" "$result" "$good" "$bad" 0
+    count "$1" "$seconds" "$result" "$((good - left))" "$bad" "$left"
 }
 
 # skip NAME WHY: reports a skipped part, which is a failure in CI.

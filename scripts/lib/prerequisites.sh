@@ -25,7 +25,7 @@ can_install() { [[ $EUID -eq 0 ]] && command -v apt-get >/dev/null; }
 # Installs everything that is needed to compile FMP, or names what is missing.
 need_builders() {
     need_rust
-    install_packages $(packages_for "${build_programs[@]}")
+    need_programs "${build_programs[@]}"
 }
 
 # Installs everything that is needed to build the bundle: Go, the static libraries libc and libseccomp, and apt's package lists.
@@ -69,6 +69,9 @@ packages_for() {
         command -v "${pair%%:*}" >/dev/null || echo "${pair#*:}"
     done
 }
+
+# need_programs PROGRAM:PACKAGE…: installs the packages of programs that are missing.
+need_programs() { install_packages $(packages_for "$@"); }
 
 install_packages() {
     [[ $# -gt 0 ]] || return 0

@@ -5,7 +5,7 @@
 # written [machines]: prints `GB PLACE` for each place that a run writes to.
 written() {
     # Every test file is a separate program, and the linter compiles every crate again.
-    echo "10 $target"
+    echo "5 $target"
     [[ ${1-} == machines ]] || return 0
     echo "3 $(go env GOCACHE 2>/dev/null || echo "$HOME/.cache/go-build")"
     echo "4 $(go env GOMODCACHE 2>/dev/null || echo "$HOME/go/pkg/mod")"

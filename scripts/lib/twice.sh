@@ -4,7 +4,7 @@ set -euo pipefail
 
 machines=/var/lib/fmp-local/fmp-local/machines
 was_there=$(compgen -G "$machines/*/address" || true)
-./scripts/local-cluster go deb
-./scripts/local-cluster go deb | tee "$target/second-time.log"
+./scripts/local-cluster
+./scripts/local-cluster | tee "$target/second-time.log"
 tail -n 1 "$target/second-time.log" | grep --quiet 'in sync'
 [[ -n $was_there ]] || ./scripts/local-cluster --destroy

@@ -38,7 +38,9 @@ impl Verification {
             .unwrap();
         fs::set_permissions(&age, fs::Permissions::from_mode(0o755)).unwrap();
         let path = format!("{}:{}", folder.file("programs").display(), std::env::var("PATH").unwrap());
-        let mut command = Command::new("sh");
+        // Under `nohup`, or in the background of a script, the program would inherit ignored signals.
+        let mut command = Command::new("env");
+        command.args(["--default-signal=HUP,INT", "sh"]);
         command.args(["-c", &format!("{wrapper} exec \"$@\""), "sh", env!("CARGO_BIN_EXE_fmp"), "--store", "store"]);
         command.args(["backup", "verify", "backup", "--identity", "key"]).current_dir(folder.file("."));
         command.env("PATH", path).env("TMPDIR", folder.file("temporary"));

@@ -1,8 +1,6 @@
 //! Tests a cluster on real machines with three mains and four work nodes.
 //!
-//! All checks run on one cluster, in the order of one list. `cargo test --test real -- drift` runs the checks whose names contain
-//! `drift`. If a check finds the cluster out of sync, the cluster is first repaired, so that each check can run alone. Read
-//! [`runner`] first.
+//! `cargo test --test real -- drift` runs the checks whose names contain `drift`. Read [`runner`] first.
 
 #![expect(clippy::expect_used, clippy::panic, reason = "an unexpected error makes a test fail")]
 
@@ -161,7 +159,6 @@ const CHECKS: &[Check] = &[
     Check { name: "real_full_root", begin: Begin::Nothing, minutes: 60, run: root::run },
     Check { name: "real_full_share", begin: Begin::Nothing, minutes: 60, run: share::run },
     Check { name: "real_full_platform", begin: Begin::Nothing, minutes: 60, run: standin::run },
-    // This check must be the last one, because it leaves no cluster behind.
     Check { name: "real_destroy", begin: Begin::InSync, minutes: 20, run: destroy::run },
 ];
 

@@ -1,8 +1,8 @@
 //! Runs the checks: decides which checks run, in which order and for how long, and deletes the machines.
 //!
-//! The runner does not know what a check does. A check fails by a panic, like every test in Rust. The machines are deleted before
-//! the first check and after the last one, also after a failure. With `FMP_KEEP=1` the machines stay, so that a person can
-//! examine them and the next run can use them.
+//! The runner does not know what a check does. A check fails by a panic, like every test in Rust. Each check gets new machines, so
+//! its result does not depend on the checks before it. With `FMP_ONE_CLUSTER=1` checks go on with the cluster that they find, which
+//! is faster. With `FMP_KEEP=1` the machines also stay at the end, so that a person can examine them and the next run can use them.
 
 use std::{
     env,
@@ -177,7 +177,11 @@ fn run_one(lab: &Arc<Lab>, check: &'static Check) -> Verdict {
         let whole = catch_unwind(AssertUnwindSafe(|| {
             match check.begin {
                 Begin::Nothing => lab.destroy(),
-                Begin::InSync => lab.bring_in_sync(),
+                Begin::InSync if shares_cluster() => lab.bring_in_sync(),
+                Begin::InSync => {
+                    lab.destroy();
+                    lab.bring_in_sync();
+                }
             }
             (check.run)(&lab);
         }));
@@ -190,6 +194,10 @@ fn run_one(lab: &Arc<Lab>, check: &'static Check) -> Verdict {
         Ok(false) => Verdict::Failed,
         Err(_) => Verdict::OutOfTime,
     }
+}
+
+fn shares_cluster() -> bool {
+    ["FMP_ONE_CLUSTER", "FMP_KEEP"].iter().any(|name| env::var_os(name).is_some())
 }
 
 fn conclude(tally: &Totals) -> ExitCode {

@@ -107,7 +107,7 @@ fn a_seed_always_gives_the_same_run() {
 }
 
 #[test]
-fn every_run_has_a_fault() {
+fn thorough_every_run_has_a_fault() {
     let mut catalog = Catalog::new(LOCK);
     let swarms: Vec<Arc<Swarm>> = (1..100).map(|seed| scenario::run(&mut catalog, seed).unwrap().swarm).collect();
     assert!(swarms.iter().all(|swarm| !swarm.is_empty()));
@@ -127,7 +127,7 @@ fn seeds_that_once_failed_succeed() {
 }
 
 #[test]
-fn no_fault_breaks_an_invariant() {
+fn thorough_no_fault_breaks_an_invariant() {
     check(Deck::First, SEEDS);
 }
 
@@ -147,7 +147,7 @@ fn no_accident_and_no_mistake_in_the_file_loses_data_without_a_consent() {
 }
 
 #[test]
-fn no_rotation_of_a_key_loses_data_or_etcds_quorum() {
+fn thorough_no_rotation_of_a_key_loses_data_or_etcds_quorum() {
     check(Deck::Rotation, ROTATION_SEEDS);
 }
 
@@ -189,7 +189,7 @@ fn a_renewal_issues_certificates_and_a_cold_start_starts_units_and_machines() {
 }
 
 #[test]
-fn faults_affect_leaving_nodes_and_late_phases_of_an_upgrade() {
+fn thorough_faults_affect_leaving_nodes_and_late_phases_of_an_upgrade() {
     let mut catalog = Catalog::new(LOCK);
     let reports: Vec<Report> =
         (1..200).map(|seed| scenario::run_of(Deck::DayTwo, &mut catalog, seed).unwrap()).collect();

@@ -259,7 +259,7 @@ fn p8_one_main_and_its_work_nodes() {
 }
 
 #[test]
-fn p8_three_mains() {
+fn thorough_p8_three_mains() {
     let mut members = combinations(3, &SETTLED_MEMBERS);
     for change in CHANGING_MEMBERS {
         members.extend(combinations(2, &SETTLED_MEMBERS).into_iter().map(|others| [others, vec![change]].concat()));

@@ -131,7 +131,7 @@ fn an_approval_does_not_cover_changes_by_hand() {
 }
 
 #[test]
-fn an_installation_completes_after_a_run_was_killed_at_any_step() {
+fn thorough_an_installation_completes_after_a_run_was_killed_at_any_step() {
     check_killed_change(Kind::Install, small_cluster(), small_cluster(), |_| {});
 }
 
@@ -155,7 +155,7 @@ fn an_upgrade_completes_after_a_run_was_killed_at_any_step() {
 }
 
 #[test]
-fn new_nodes_join_after_a_run_was_killed_at_any_step() {
+fn thorough_new_nodes_join_after_a_run_was_killed_at_any_step() {
     let one = Shape { mains: 1, ..small_cluster() };
     check_killed_change(Kind::Scale, one, Shape { works: 2, ..small_cluster() }, |_| {});
 }

@@ -96,7 +96,7 @@ fn lose_disks(sim: &mut Simulation) {
 /// After a killed run, the next run continues with the same consent. At the end every host notes the number of the new etcd,
 /// and not that of the lost one.
 #[test]
-fn one_consent_to_lose_an_etcd_is_enough_after_a_killed_run() {
+fn thorough_one_consent_to_lose_an_etcd_is_enough_after_a_killed_run() {
     for lose in [lose_mains, lose_disks] {
         let mut sim = complete_cluster(1);
         lose(&mut sim);

@@ -157,7 +157,7 @@ async fn empty_disks_are_joined_once_and_added_to_the_ledger() {
 }
 
 #[tokio::test]
-async fn a_step_that_was_interrupted_at_any_program_can_be_continued() {
+async fn thorough_a_step_that_was_interrupted_at_any_program_can_be_continued() {
     for program in ["pvcreate", "vgcreate", "lvcreate", "mkfs.ext4"] {
         for when in ["before", "after"] {
             let lab = lab();
@@ -175,7 +175,7 @@ async fn a_step_that_was_interrupted_at_any_program_can_be_continued() {
 type Change = fn(&Lab);
 
 #[tokio::test]
-async fn a_disk_with_any_content_is_not_joined() {
+async fn thorough_a_disk_with_any_content_is_not_joined() {
     const CONTENTS: &[(&str, Change)] = &[
         ("crypto_LUKS", |lab| write_bytes(lab, 0, b"LUKS\xba\xbe\0\x01aes\0")),
         ("LVM2_member", |lab| write_bytes(lab, 512, &label(&id("another")))),
@@ -259,7 +259,7 @@ async fn a_group_is_extended_to_an_enlarged_disk_and_to_a_new_one() {
 }
 
 #[tokio::test]
-async fn an_extension_that_was_interrupted_at_any_program_can_be_continued() {
+async fn thorough_an_extension_that_was_interrupted_at_any_program_can_be_continued() {
     for program in ["pvcreate", "vgextend", "lvextend"] {
         for when in ["before", "after"] {
             let lab = lab_with_mounted_group().await;

@@ -48,8 +48,7 @@ sources = { "rocky-9" = "rocky.repo" }
 /// A host whose dnf and rpm work in its folder. `None` if this computer lacks a program, which is an error in CI.
 fn lab() -> Option<Lab> {
     let all = "for name in createrepo_c dnf gpg rpmbuild rpmsign; do command -v $name || exit; done; unshare -r true";
-    if !Command::new("sh").args(["-c", all]).output().unwrap().status.success() {
-        assert!(std::env::var_os("CI").is_none(), "needs createrepo-c, dnf, gpg, rpm and user namespaces");
+    if !crate::prerequisites::has("createrepo-c, dnf, gpg, rpm and user namespaces", all) {
         return None;
     }
     let lab = Lab::new();

@@ -128,7 +128,7 @@ fn interrupt_before(lab: &Lab, program: u32) {
 /// After each interruption, etcd can start with the old or with the restored data, or the step finds both and continues. A member
 /// that was never ready still has its permit. With it, etcd could start on an empty folder.
 #[tokio::test]
-async fn the_step_can_be_interrupted_before_each_of_its_programs() {
+async fn thorough_the_step_can_be_interrupted_before_each_of_its_programs() {
     let (restored, mut interruptions) = ("restored objects", 0);
     loop {
         let mut lab = lab(11);

@@ -4,6 +4,7 @@
 use std::os::unix::fs::symlink;
 
 use super::{others::digests, *};
+use crate::prerequisites::has_user_namespaces;
 
 /// The data folders of a node.
 const FOLDERS: [&str; 3] = ["/var/lib/containerd", "/var/lib/kubelet", "/var/lib/etcd"];
@@ -46,6 +47,9 @@ fn mounts_left(lab: &Lab) -> Vec<String> {
 
 #[tokio::test]
 async fn what_is_mounted_in_data_folders_is_kept_also_behind_links() {
+    if !has_user_namespaces() {
+        return;
+    }
     for link in [None, Some("/var/lib"), Some("/var"), Some(FOLDERS[0]), Some(FOLDERS[1]), Some(FOLDERS[2])] {
         let lab = main_with_data();
         if let Some(link) = link {
@@ -76,6 +80,9 @@ async fn what_is_mounted_in_data_folders_is_kept_also_behind_links() {
 /// files.
 #[tokio::test]
 async fn mounts_of_a_person_stay() {
+    if !has_user_namespaces() {
+        return;
+    }
     let lab = main_with_data();
     write_data(&lab);
     std::fs::create_dir_all(lab.path("a", "/disk/theirs")).unwrap();
@@ -90,6 +97,9 @@ async fn mounts_of_a_person_stay() {
 /// A process uses the volume, or the program that unmounts it does not end.
 #[tokio::test]
 async fn nothing_is_removed_while_a_mount_does_not_end() {
+    if !has_user_namespaces() {
+        return;
+    }
     let busy = "mount --bind outside var/lib/kubelet/pods/1 && exec 7<var/lib/kubelet/pods/1/data";
     let hangs = "mount --bind outside var/lib/kubelet/pods/1 && mkdir -p programs && cp hanging programs/umount";
     for mounts in [busy, hangs] {

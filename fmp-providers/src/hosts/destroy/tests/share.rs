@@ -1,7 +1,7 @@
 //! Tests the script for a shared file system with real mounts, up to the removal of the cluster. A folder stands for the server.
 
 use super::*;
-use crate::transport::Input;
+use crate::{prerequisites::has_user_namespaces, transport::Input};
 
 const SCRIPT: &str = include_str!("../../../../../fmp-core/src/role/data/share.sh");
 
@@ -35,6 +35,9 @@ async fn sh(lab: &Lab, script: &str) -> Result<(), String> {
 
 #[tokio::test]
 async fn pods_write_to_the_share_or_not_at_all() {
+    if !has_user_namespaces() {
+        return;
+    }
     let lab = node();
     sh(&lab, "open server; pod first; open server; pod second").await.unwrap();
     for before in ["true", "open server; share unmount", "open server; share close", "! open missing", "! share watch"]
@@ -47,6 +50,9 @@ async fn pods_write_to_the_share_or_not_at_all() {
 
 #[tokio::test]
 async fn a_node_accepts_only_the_share_that_it_has_used_or_a_copy() {
+    if !has_user_namespaces() {
+        return;
+    }
     let lab = node();
     sh(&lab, "open server; pod first").await.unwrap();
     let error = sh(&lab, "open other-server || pod lost").await.unwrap_err();
@@ -63,6 +69,9 @@ async fn a_node_accepts_only_the_share_that_it_has_used_or_a_copy() {
 /// The option `--fake` lets mount succeed without a mount, as NFS's option `bg` does.
 #[tokio::test]
 async fn a_mount_that_only_seems_to_succeed_gets_no_id() {
+    if !has_user_namespaces() {
+        return;
+    }
     let lab = node();
     lab.add_program("mount", "case $1 in -t) exec /usr/bin/mount --fake \"$@\" ;; esac; exec /usr/bin/mount \"$@\"");
     assert!(sh(&lab, "open server").await.unwrap_err().contains("is not mounted"));
@@ -71,6 +80,9 @@ async fn a_mount_that_only_seems_to_succeed_gets_no_id() {
 
 #[tokio::test]
 async fn a_mounted_share_without_its_folder_fails() {
+    if !has_user_namespaces() {
+        return;
+    }
     let script = r#"test -z "$(share state)"; open server; test "$(share state)" = answers
         rm -r server/fmp-a/identity; test "$(share state)" = fails"#;
     sh(&node(), script).await.unwrap();
@@ -78,6 +90,9 @@ async fn a_mounted_share_without_its_folder_fails() {
 
 #[tokio::test]
 async fn data_below_the_mount_point_is_not_hidden() {
+    if !has_user_namespaces() {
+        return;
+    }
     let lab = node();
     lab.write_file("/srv/fmp-shared/volumes/one/words", "local");
     assert!(sh(&lab, "open server").await.unwrap_err().contains("the share would hide it"));
@@ -87,6 +102,9 @@ async fn data_below_the_mount_point_is_not_hidden() {
 
 #[tokio::test]
 async fn the_removal_of_the_cluster_unmounts_the_share_and_keeps_its_files() {
+    if !has_user_namespaces() {
+        return;
+    }
     let lab = node();
     sh(&lab, "open server; pod first").await.unwrap();
     lab.mount("mount --bind server/fmp-a srv/fmp-shared");

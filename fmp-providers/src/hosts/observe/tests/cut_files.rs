@@ -31,7 +31,7 @@ async fn check_answers(lab: &Lab, case: &str) {
 /// Each observation takes a while, so each host tests every second truncation point. In half of the cases another line is
 /// appended afterwards, as the upload of a program does.
 #[tokio::test]
-async fn a_file_that_was_cut_at_any_byte_spoils_only_its_last_entry() {
+async fn thorough_a_file_that_was_cut_at_any_byte_spoils_only_its_last_entry() {
     let lab = Lab::new();
     let table = recorded_call("host/ctr", "images ls").out;
     let image = table.lines().last().unwrap().to_owned();
