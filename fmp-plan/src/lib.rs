@@ -241,25 +241,24 @@ fn block_too_early_keys(sides: Sides<'_>, obstacles: Vec<safety::KeyObstacle>, d
     }
 }
 
-/// Blocks the restarts of a unit while it does not start on a node that has its wanted files.
+/// Blocks the restarts of a unit while it does not start on another node. New files are tried on that node first.
 fn block_restarts_that_have_failed(sides: Sides<'_>, deltas: &mut [Delta]) {
     let desired = sides.desired;
     let units = || {
         desired.iter().filter_map(|(handle, id, resource)| Some((handle, id.scope.node()?, &*resource.unit()?.name)))
     };
-    let is_written = |input: &Handle| {
-        !matches!(desired.resource(*input), Resource::File(_)) || deltas[input.index()] == Delta::InSync
-    };
     let failing: BTreeMap<&str, &NodeName> = units()
         .filter(|(handle, node, unit)| {
             deltas[handle.index()] != Delta::InSync && safety::fails_unnoticed(sides.observed, node, unit)
         })
-        .filter(|(handle, ..)| desired.dependencies(*handle).iter().all(is_written))
         .map(|(_, node, unit)| (unit, node))
         .collect();
     for (handle, node, unit) in units() {
         let delta = &mut deltas[handle.index()];
-        if let Some(hurt) = failing.get(unit).filter(|_| delta.work().is_some_and(|work| work.verb == Verb::Restart)) {
+        if let Some(hurt) = failing.get(unit)
+            && delta.work().is_some_and(|work| work.verb == Verb::Restart)
+            && !safety::has_not_started(sides.observed, node, unit)
+        {
             delta.require(safety::outage(sides.spec, node, &format!("{unit} runs on {hurt}")).map(Some));
         }
     }

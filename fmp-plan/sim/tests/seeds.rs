@@ -90,7 +90,8 @@ const FORMER_ROUTE_FAILURES: [u64; 3] = [6548, 13456, 17205];
 const FORMER_DAY_TWO_FAILURES: [u64; 5] = [611, 1_669, 2_100, 2_237, 3_153];
 
 /// 1065: A run was killed during a reboot. The next run uncordoned the node although it could not mount the share.
-const FORMER_COMBINED_FAILURES: [u64; 1] = [1_065];
+/// 12427, 16593: The share failed on one node, and was restarted on the next. No Node was Ready, or a person had edited a file.
+const FORMER_COMBINED_FAILURES: [u64; 3] = [1_065, 12_427, 16_593];
 
 #[test]
 fn a_seed_always_gives_the_same_run() {

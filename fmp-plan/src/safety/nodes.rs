@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use fmp_core::{
     NodeName,
     observed::{Api, Fact, NodeSeen, Observed},
-    paths::unit::{APISERVER, ETCD},
+    paths::unit::{APISERVER, ETCD, SHARE},
     resource::{CORDONED, Capability, DRAINED},
     spec::Spec,
 };
@@ -49,7 +49,12 @@ pub(crate) fn has_not_started(observed: &Observed, node: &NodeName, unit: &str) 
 pub(crate) fn fails_unnoticed(observed: &Observed, node: &NodeName, unit: &str) -> bool {
     has_not_started(observed, node, unit)
         && ![APISERVER, ETCD].contains(&unit)
-        && observed.api.known().and_then(|api| api.nodes.get(node.as_str())).is_some_and(|seen| seen.ready)
+        && match &observed.api {
+            // No Node depends on the share. One that is not Ready has another cause, and that may end at any time.
+            Fact::Known(api) => api.nodes.get(node.as_str()).is_some_and(|seen| seen.ready || unit == SHARE),
+            Fact::Unknown(_) => true,
+            Fact::Absent => false,
+        }
 }
 
 /// The nodes that are away now.
