@@ -106,7 +106,11 @@ fn new_files_of_stopped_containerd(sides: Sides<'_>, deltas: &[Delta], node: &No
     let mut files = Vec::new();
     for handle in sides.desired.dependencies(unit) {
         if let (Resource::File(file), Some(_)) = (sides.desired.resource(*handle), deltas[handle.index()].work()) {
-            host.files.get(&*file.path)?.known()?;
+            let text = host.files.get(&*file.path)?.known()?.text.as_deref();
+            // A unit file that names no program of FMP can't start containerd. So no file stays, and only the kubelet waits.
+            if *file.path == unit_file(CONTAINERD) && text.is_some_and(|text| !text.contains(STORE)) {
+                return Some(Vec::new());
+            }
             files.push(*handle);
         }
     }

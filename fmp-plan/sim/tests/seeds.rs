@@ -83,11 +83,12 @@ const FORMER_UPKEEP_FAILURES: [u64; 8] = [79, 3_400, 4_048, 6_359, 8_420, 10_943
 /// Seeds of the route in which a person stops containerd. The node's drain and containerd's new files waited for each other.
 const FORMER_ROUTE_FAILURES: [u64; 3] = [6548, 13456, 17205];
 
-/// Seeds in which a main leaves:
+/// Seeds in which a main leaves, and one upgrade:
 ///
 /// - 611, 3153: Its member was removed because its machine was off. The machine came back with its data.
+/// - 8884: A damaged unit file of containerd was kept until the drain, which needs containerd.
 /// - The others: A unit of its node was down, so it could not be drained.
-const FORMER_DAY_TWO_FAILURES: [u64; 5] = [611, 1_669, 2_100, 2_237, 3_153];
+const FORMER_DAY_TWO_FAILURES: [u64; 6] = [611, 1_669, 2_100, 2_237, 3_153, 8_884];
 
 /// 1065: A run was killed during a reboot. The next run uncordoned the node although it could not mount the share.
 /// 12427, 16593: The share failed on one node, and was restarted on the next. No Node was Ready, or a person had edited a file.
