@@ -54,6 +54,12 @@ pub fn of(spec: &Spec) -> Vec<Source> {
     folders.chain(spec.platform.iter().map(platform::source)).map(Source::with_records).collect()
 }
 
+/// The path and the [doubt](Source::doubt) of each source that has one. Unlike [`of`], this copies no objects.
+#[doc(hidden)]
+pub fn doubts(spec: &Spec) -> impl Iterator<Item = (&String, &String)> {
+    spec.components.manifests.iter().filter_map(|(name, folder)| Some((&folder.path, spec.origins.doubts.get(name)?)))
+}
+
 impl Source {
     fn with_records(mut self) -> Self {
         let mut records: Vec<Object> = self.objects.iter().filter_map(jobs::record_of).collect();

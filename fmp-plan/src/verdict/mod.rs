@@ -20,7 +20,7 @@ use fmp_core::{
     observed::{Details, Observed},
     resource::Resource,
     role::LowerError,
-    sources::{self, Source},
+    sources,
 };
 
 pub(crate) use self::workloads::consents;
@@ -135,8 +135,8 @@ impl Goal<'_> {
         let begins = upgrade::begins(self, observed, &planned);
         let mut verdict = std::mem::take(&mut planned.verdict);
         verdict.unfit = unfit(self.spec, observed);
-        let doubt = |source: Source| Some(format!("{}: its changes wait until {}", source.path, source.doubt?));
-        verdict.warnings.extend(sources::of(self.spec).into_iter().filter_map(doubt));
+        let doubts = sources::doubts(self.spec);
+        verdict.warnings.extend(doubts.map(|(path, until)| format!("{path}: its changes wait until {until}")));
         let unchecked = requirements::unchecked(self.spec, observed, begins.is_some());
         verdict.lacking.extend((!unchecked.is_empty()).then_some(Lacking::Requirements(unchecked)));
         verdict.lacking.extend(workloads::lacking(details).filter(|_| self.needs_risks(observed, &planned)));

@@ -66,7 +66,7 @@ pub(super) fn problems(spec: &Spec, observed: &Observed, details: &Details, plan
     problems.iter().map(|problem| format!("{}: {}; {}", problem.subject, problem.what, problem.fix)).collect()
 }
 
-/// Returns a line for each node whose pods have no other node. The drain may come many hops later.
+/// Returns a line for each node that FMP could not drain, because no other node takes its pods. FMP may reach that drain many hops later.
 pub(super) fn refused_drains(spec: &Spec, observed: &Observed) -> impl Iterator<Item = String> {
     // A node that FMP has cordoned takes pods again before the next drain.
     let is_draining = is_draining(observed);

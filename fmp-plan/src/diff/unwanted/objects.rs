@@ -67,7 +67,7 @@ pub(super) fn unwanted_objects(
         held.extend(kept.filter(|object| !has_consent(sides, object)).map(|object| (object, until.to_owned())));
     }
     let unnamed = || unwanted.iter().map(|(object, _)| object.as_str()).filter(|object| !has_consent(sides, object));
-    for until in sources::of(sides.spec).into_iter().filter_map(|source| source.doubt) {
+    for (_, until) in sources::doubts(sides.spec) {
         held.extend(unnamed().map(|object| (object, until.clone())));
     }
     if let Some(other) = waiting_object(sides, deltas, changing) {
