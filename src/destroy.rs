@@ -1,5 +1,7 @@
 //! Removes everything that FMP installed on the hosts.
 
+mod hypervisors;
+
 use std::collections::BTreeSet;
 
 use fmp_core::{
@@ -11,10 +13,11 @@ use fmp_exec::{Applied, Context};
 use fmp_providers::simulated::{SimWorld, state_file};
 use miette::{IntoDiagnostic as _, miette};
 
-use crate::{Cluster, Files, Message, Result, apply::lease_of, observe::QuestionSet};
+use crate::{Cluster, ErrorKind, Files, Message, Result, apply::lease_of, error::WithKind as _, observe::QuestionSet};
 
 /// Destroys the cluster with the name `name`, and all its data. Deletes local machines; from other hosts it removes everything that
-/// the host's ledger lists. Takes [`Files`], because local machines can be deleted without a bundle.
+/// the host's ledger lists. A virtual machine on a hypervisor is deleted only with the consent `delete-machine NODE`.
+/// Takes [`Files`], because local machines can be deleted without a bundle.
 ///
 /// # Errors
 /// `cluster.toml` has another name, or a host could not be cleaned. `listener` gets a note for each such host.
@@ -24,14 +27,23 @@ pub async fn destroy(
     listener: impl Fn(Message<'_>) + Send + Sync + 'static,
 ) -> Result<()> {
     let files = files.into();
-    let spec = files.read_machines()?.spec;
+    let spec = files.read_spec_of_machines()?;
     if name != spec.name {
         let help = "give the name from cluster.toml with `--name`";
-        return Err(miette!(help = help, "the cluster is called {}, not {name}: nothing was removed", spec.name).into());
+        let other = miette!(help = help, "the cluster is called {}, not {name}: nothing was removed", spec.name);
+        return Err(ErrorKind::Refused.error(other));
     }
     match spec.environment {
-        Environment::Local => delete_machines(&spec, &listener).await?,
-        Environment::Ssh => clean_hosts(&Cluster::open_machines(files)?.on_message(listener)).await?,
+        Environment::Local => delete_machines(&spec, &listener).await.kind(ErrorKind::Host)?,
+        Environment::Ssh => {
+            let cluster = Cluster::open_machines(files)?.on_message(listener);
+            let observed = cluster.observe(QuestionSet::Plan).await?;
+            if spec.hypervisors.is_some() {
+                hypervisors::destroy(&cluster, &observed).await?;
+            } else {
+                clean_hosts(&cluster, &observed, &BTreeSet::new()).await?;
+            }
+        }
         Environment::Sim => {
             let path = state_file(&files.file);
             SimWorld::new(path.clone(), &spec).forget().await.into_diagnostic()?;
@@ -82,25 +94,26 @@ fn cluster_ids<'o>(spec: &Spec, observed: &'o Observed) -> BTreeSet<&'o String> 
     if mains.is_empty() { spec.nodes.keys().chain(spec.retired.keys()).filter_map(named).collect() } else { mains }
 }
 
-async fn clean_hosts(cluster: &Cluster) -> miette::Result<()> {
+/// Cleans the hosts of all nodes but those in `skipped`.
+async fn clean_hosts(cluster: &Cluster, observed: &Observed, skipped: &BTreeSet<&NodeName>) -> Result<()> {
     let connections = cluster.connections()?;
-    let observed = cluster.observe(QuestionSet::Plan).await?;
-    let ids = cluster_ids(&cluster.spec, &observed);
+    let ids = cluster_ids(&cluster.spec, observed);
     let [id] = ids.iter().copied().collect::<Vec<_>>()[..] else {
         return Err(miette!(
             help = "remove hosts of another cluster from this cluster.toml, and clean them with the cluster.toml of their own \
                     cluster",
             "the hosts belong to {} clusters, so it is not clear what to remove: nothing was removed",
             ids.len()
-        ));
+        ))
+        .kind(ErrorKind::Refused);
     };
-    let lease = lease_of(cluster, &observed).await?;
+    let lease = lease_of(cluster, observed).await?;
     let cx = Context { epoch: lease.record().epoch, ..Context::default() };
     let mut left = 0;
     // Work nodes come first, so that the API still answers while the work nodes are stopped.
     let leaving = cluster.spec.retired.iter();
     let others = [Role::Work, Role::Images, Role::Main].into_iter().flat_map(|role| cluster.spec.of_role(role));
-    for (node, table) in leaving.chain(others) {
+    for (node, table) in leaving.chain(others).filter(|(node, _)| !skipped.contains(node)) {
         let host = observed.host(node).filter(|host| host.cluster_id.known() == Some(id));
         if let Some(why) = host.and_then(|host| why_not_ours(&cluster.spec, node, table, host)) {
             left += 1;
@@ -127,6 +140,7 @@ async fn clean_hosts(cluster: &Cluster) -> miette::Result<()> {
             help = "solve the problems above, then run `fmp destroy` again",
             "{left} hosts could not be cleaned"
         ))
+        .kind(ErrorKind::Host)
     }
 }
 

@@ -17,6 +17,9 @@
 //! Two functions need no files. [`plan`] makes a plan from a specification, a bundle lock and an observation, without any I/O.
 //! [`apply()`] brings a cluster into sync with the providers in [`providers`] or with your own.
 
+#[macro_use]
+mod reference;
+
 pub mod accept;
 pub mod access;
 pub mod apply;
@@ -26,19 +29,26 @@ pub mod check;
 mod cluster;
 mod destroy;
 pub mod doctor;
+pub mod environment;
 mod error;
 pub mod history;
+pub mod import;
 pub mod init;
+pub mod machines;
 pub mod observe;
 pub mod picture;
+#[doc(hidden)]
+pub mod pipeline;
 pub mod plans;
 pub mod platform;
 mod redact;
 pub mod rehearse;
 mod replace;
 pub mod restore;
+pub mod review;
 pub mod status;
 pub mod upgrade;
+mod validate;
 
 pub use self::{
     accept::accept,
@@ -49,17 +59,21 @@ pub use self::{
     cluster::{Cluster, Connections, Files, Message},
     destroy::destroy,
     doctor::doctor,
-    error::{Error, Result},
+    error::{Error, ErrorKind, Result},
     history::history,
+    import::import,
     init::init,
     rehearse::rehearse,
     restore::restore,
     status::status,
+    validate::validate,
 };
 pub use fmp_bundle as bundle;
 pub use fmp_core as core;
 pub use fmp_exec as exec;
 pub use fmp_plan as planner;
+#[doc(inline)]
+pub use fmp_plan::{Graph, Planner};
 pub use fmp_providers as providers;
 pub use fmp_sim as sim;
 

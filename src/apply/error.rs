@@ -5,7 +5,7 @@ use fmp_exec::lease::Refused;
 use fmp_providers::driver::DriveError;
 use miette::miette;
 
-use crate::upgrade::Obstacles;
+use crate::{ErrorKind, upgrade::Obstacles};
 
 /// The reason why the last round of a run did not start. This round changed nothing.
 #[derive(Debug, thiserror::Error)]
@@ -23,6 +23,9 @@ pub enum ApplyError {
     /// The next plan would begin an upgrade, or one of its hops, that would stop half-way.
     #[error("{0}")]
     Upgrade(Obstacles),
+    /// The next plan would make these changes, which were not reviewed.
+    #[error("the next plan needs more than what was reviewed:\n  {}", .0.join("\n  "))]
+    Unreviewed(Vec<String>),
     /// No provider can store a lease on this main.
     #[error("no provider can store the lease on {0}: one has to return it from `Provider::lease`")]
     NoLease(NodeName),
@@ -40,6 +43,21 @@ pub enum ApplyError {
     Stopped,
 }
 
+impl ApplyError {
+    /// The kind that this error has as an [`Error`](crate::Error).
+    pub const fn kind(&self) -> ErrorKind {
+        match self {
+            Self::Questions(cause) | Self::Plan(cause) => ErrorKind::of(cause),
+            Self::Unfit(_) | Self::Upgrade(_) | Self::Unreviewed(_) => ErrorKind::Refused,
+            Self::Refused(Refused::NoMajority { .. }) => ErrorKind::Unreachable,
+            Self::Refused(Refused::Held(_) | Refused::Overtaken(_)) | Self::Unfenced(_) => ErrorKind::Busy,
+            Self::Rejected(DriveError::Plan(_)) => ErrorKind::Input,
+            Self::NoLease(_) | Self::Rejected(_) => ErrorKind::Unsupported,
+            Self::Stopped => ErrorKind::Stopped,
+        }
+    }
+}
+
 impl From<ApplyError> for crate::Error {
     /// Adds advice to the error.
     fn from(error: ApplyError) -> Self {
@@ -48,8 +66,8 @@ impl From<ApplyError> for crate::Error {
         match &error {
             ApplyError::Questions(cause) => Self::no_questions(cause),
             ApplyError::Plan(cause) => Self::no_plan(cause),
-            ApplyError::Unfenced(_) => miette!(help = help, "{error}").into(),
-            _ => miette::Report::from_err(error).into(),
+            ApplyError::Unfenced(_) => error.kind().error(miette!(help = help, "{error}")),
+            _ => error.kind().error(miette::Report::from_err(error)),
         }
     }
 }

@@ -1,14 +1,15 @@
 //! Plans and observations in files, and what a reviewer of a plan needs besides.
 
-mod committed;
+pub(crate) mod committed;
 mod estimate;
 
 use std::path::Path;
 
 pub use committed::compare_with_file;
-use fmp_core::observed::Observation;
+use fmp_core::{observed::Observation, tree::Tree};
 use fmp_plan::{
     Plan, codec,
+    plan::FORMAT,
     render::{self, TextContext, Timeline},
     upgrade::HopPlan,
     verdict::Verdict,
@@ -17,8 +18,9 @@ use fmp_providers::hosts::error_with_causes;
 use miette::{IntoDiagnostic as _, WrapErr as _};
 
 use crate::{
-    Cluster, Result,
+    Cluster, ErrorKind, Result,
     cluster::text,
+    error::WithKind as _,
     replace::{PRIVATE_MODE, replace_file},
 };
 
@@ -27,8 +29,21 @@ use crate::{
 /// # Errors
 /// The file can't be read, was changed after it was saved, or has an unknown format.
 pub fn read(path: &Path) -> Result<Plan> {
-    let plan = codec::read(&text::read(path)?).map_err(|error| miette::Report::msg(error_with_causes(&error)));
-    Ok(plan.wrap_err_with(|| format!("{} can't be used", path.display()))?)
+    parse(path, &text::read(path).kind(ErrorKind::Input)?)
+}
+
+/// Reads a saved plan from the `text` of the file `path`.
+pub(crate) fn parse(path: &Path, text: &str) -> Result<Plan> {
+    let plan = codec::read(text).map_err(|error| miette::Report::msg(error_with_causes(&error)));
+    plan.wrap_err_with(|| format!("{} can't be used", path.display())).kind(ErrorKind::Input)
+}
+
+/// The format in which the plans of a cluster are written, as `plan-format` in its `cluster.toml` says.
+pub fn format(cluster: &Cluster) -> u32 {
+    match cluster.spec.values.at(["cluster", "plan-format"]) {
+        Some(Tree::Whole(format)) => u32::try_from(*format).unwrap_or(FORMAT),
+        _ => FORMAT,
+    }
 }
 
 /// Saves a plan, as `fmp plan --out` does. Only its owner may read the file.
@@ -36,7 +51,7 @@ pub fn read(path: &Path) -> Result<Plan> {
 /// # Errors
 /// The file can't be written. An existing file then stays as it is.
 pub fn save(plan: &Plan, path: &Path) -> Result<()> {
-    Ok(replace_file(path, Some(PRIVATE_MODE), |out| codec::write(plan, out))?)
+    replace_file(path, Some(PRIVATE_MODE), |out| codec::write(plan, out)).kind(ErrorKind::Io)
 }
 
 /// Reads an observation that `fmp observe` has printed.
@@ -44,8 +59,9 @@ pub fn save(plan: &Plan, path: &Path) -> Result<()> {
 /// # Errors
 /// The file can't be read or is no observation.
 pub fn read_observation(path: &Path) -> Result<Observation> {
-    let observed = serde_json::from_str(&text::read(path)?).into_diagnostic();
-    Ok(observed.wrap_err_with(|| format!("{} is not an observation as `fmp observe` prints it", path.display()))?)
+    let observed = text::read(path).kind(ErrorKind::Input)?.parse().into_diagnostic();
+    let other = || format!("{} is not an observation as `fmp observe` prints it", path.display());
+    observed.wrap_err_with(other).kind(ErrorKind::Input)
 }
 
 /// The complete plan as `fmp plan --out` saves it.
@@ -80,7 +96,7 @@ fn markdown_with_verdict(cluster: &Cluster, observed: &Observation, plan: &Plan,
     render::markdown_with_verdict(plan, verdict, &context, &timeline)
 }
 
-fn context_with_timeline(cluster: &Cluster, observed: &Observation, plan: &Plan) -> (TextContext, Timeline) {
+pub(crate) fn context_with_timeline(cluster: &Cluster, observed: &Observation, plan: &Plan) -> (TextContext, Timeline) {
     let (times, timeline) = estimate::times(cluster, observed, plan).unzip();
     let unused_consents = cluster.spec.consents.difference(&plan.consents).cloned().collect();
     (TextContext { times, unused_consents }, timeline.unwrap_or_default())
