@@ -21,7 +21,7 @@ use miette::{IntoDiagnostic, miette};
 use serde::Serialize;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use crate::{Cluster, Connections, Files, Result};
+use crate::{Cluster, Connections, ErrorKind, Files, Result};
 
 /// Hours for which a client certificate is valid: one working day, so that a leaked certificate is soon worthless.
 const CERTIFICATE_HOURS: u32 = 8;
@@ -96,19 +96,20 @@ pub async fn kubectl(cluster: &Cluster, args: &[&str], stdin: impl Fn() -> Input
     let connections = cluster.real_hosts()?;
     // Without this variable, kubectl would leave a cache in the home directory on the main.
     let words = [&["KUBECACHEDIR=/dev/null", "/usr/local/bin/kubectl"], args].concat();
-    let mut last = miette!("cluster.toml has no main node");
+    let mut last = ErrorKind::Config.error(miette!("cluster.toml has no main node"));
     for (node, _) in cluster.spec.mains() {
         match connections.links[node].run("env", &words, stdin()).await {
             Ok(output) => return Ok(output),
             Err(error) => {
-                last = miette!(help = error.remedy(), "{node}: {error}");
+                let kind = if error.may_have_happened() { ErrorKind::Host } else { ErrorKind::Unreachable };
+                last = kind.error(miette!(help = error.remedy(), "{node}: {error}"));
                 if error.may_have_happened() {
                     break;
                 }
             }
         }
     }
-    Err(last.into())
+    Err(last)
 }
 
 /// A new client certificate, and what a client needs to trust the API servers.
@@ -119,7 +120,7 @@ struct Signed {
 }
 
 /// Signs a client certificate. The authority's key is read from the first main that answers.
-async fn sign_certificate(cluster: &Cluster, hours: u32) -> miette::Result<Signed> {
+async fn sign_certificate(cluster: &Cluster, hours: u32) -> Result<Signed> {
     let connections = cluster.real_hosts()?;
     let mut last = None;
     for (node, _) in cluster.spec.mains() {
@@ -131,7 +132,7 @@ async fn sign_certificate(cluster: &Cluster, hours: u32) -> miette::Result<Signe
             Err(error) => last = Some(error.wrap_err(format!("the cluster's CA key can't be read from {node}"))),
         }
     }
-    Err(last.unwrap_or_else(|| miette!("cluster.toml has no main node")))
+    Err(ErrorKind::Unreachable.error(last.unwrap_or_else(|| miette!("cluster.toml has no main node"))))
 }
 
 /// Reads the authority that signs now from a main, the group of administrators, and the certificates of all trusted authorities.

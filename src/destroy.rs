@@ -11,7 +11,7 @@ use fmp_exec::{Applied, Context};
 use fmp_providers::simulated::{SimWorld, state_file};
 use miette::{IntoDiagnostic as _, miette};
 
-use crate::{Cluster, Files, Message, Result, apply::lease_of, observe::QuestionSet};
+use crate::{Cluster, ErrorKind, Files, Message, Result, apply::lease_of, error::WithKind as _, observe::QuestionSet};
 
 /// Destroys the cluster with the name `name`, and all its data. Deletes local machines; from other hosts it removes everything that
 /// the host's ledger lists. Takes [`Files`], because local machines can be deleted without a bundle.
@@ -24,13 +24,14 @@ pub async fn destroy(
     listener: impl Fn(Message<'_>) + Send + Sync + 'static,
 ) -> Result<()> {
     let files = files.into();
-    let spec = files.read_machines()?.spec;
+    let spec = files.read_spec_of_machines()?;
     if name != spec.name {
         let help = "give the name from cluster.toml with `--name`";
-        return Err(miette!(help = help, "the cluster is called {}, not {name}: nothing was removed", spec.name).into());
+        let other = miette!(help = help, "the cluster is called {}, not {name}: nothing was removed", spec.name);
+        return Err(ErrorKind::Refused.error(other));
     }
     match spec.environment {
-        Environment::Local => delete_machines(&spec, &listener).await?,
+        Environment::Local => delete_machines(&spec, &listener).await.kind(ErrorKind::Host)?,
         Environment::Ssh => clean_hosts(&Cluster::open_machines(files)?.on_message(listener)).await?,
         Environment::Sim => {
             let path = state_file(&files.file);
@@ -82,7 +83,7 @@ fn cluster_ids<'o>(spec: &Spec, observed: &'o Observed) -> BTreeSet<&'o String> 
     if mains.is_empty() { spec.nodes.keys().chain(spec.retired.keys()).filter_map(named).collect() } else { mains }
 }
 
-async fn clean_hosts(cluster: &Cluster) -> miette::Result<()> {
+async fn clean_hosts(cluster: &Cluster) -> Result<()> {
     let connections = cluster.connections()?;
     let observed = cluster.observe(QuestionSet::Plan).await?;
     let ids = cluster_ids(&cluster.spec, &observed);
@@ -92,7 +93,8 @@ async fn clean_hosts(cluster: &Cluster) -> miette::Result<()> {
                     cluster",
             "the hosts belong to {} clusters, so it is not clear what to remove: nothing was removed",
             ids.len()
-        ));
+        ))
+        .kind(ErrorKind::Refused);
     };
     let lease = lease_of(cluster, &observed).await?;
     let cx = Context { epoch: lease.record().epoch, ..Context::default() };
@@ -127,6 +129,7 @@ async fn clean_hosts(cluster: &Cluster) -> miette::Result<()> {
             help = "solve the problems above, then run `fmp destroy` again",
             "{left} hosts could not be cleaned"
         ))
+        .kind(ErrorKind::Host)
     }
 }
 

@@ -8,7 +8,7 @@ use fmp_exec::{Context, Questions, provider::HostQuestions};
 use miette::miette;
 use serde::Serialize;
 
-use crate::{Cluster, Result};
+use crate::{Cluster, ErrorKind, Result};
 
 /// What the cluster has recorded about applied files.
 #[derive(Debug, Clone)]
@@ -43,11 +43,13 @@ pub struct Entry {
 pub async fn history(cluster: &Cluster) -> Result<History> {
     let observed = observe(cluster).await?;
     if let Fact::Unknown(why) = &observed.api {
-        return Err(miette!(help = "`fmp status` shows what runs", "the API does not answer: {why}").into());
+        let help = "`fmp status` shows what runs";
+        return Err(ErrorKind::Unreachable.error(miette!(help = help, "the API does not answer: {why}")));
     }
     let help = "`fmp apply` writes it, if `cluster.toml` has `settings = 2` under [cluster]";
-    let record = AppliedFile::read(&observed)
-        .ok_or_else(|| miette!(help = help, "the cluster has no record of applied files yet"))?;
+    let record = AppliedFile::read(&observed).ok_or_else(|| {
+        ErrorKind::NotFound.error(miette!(help = help, "the cluster has no record of applied files yet"))
+    })?;
     let entry =
         |(Application { time, user, host, digest, before: _ }, changes)| Entry { time, user, host, digest, changes };
     let entries = record.history.iter().cloned().zip(record.changes()).map(entry).collect();

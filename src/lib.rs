@@ -17,6 +17,9 @@
 //! Two functions need no files. [`plan`] makes a plan from a specification, a bundle lock and an observation, without any I/O.
 //! [`apply()`] brings a cluster into sync with the providers in [`providers`] or with your own.
 
+#[macro_use]
+mod reference;
+
 pub mod accept;
 pub mod access;
 pub mod apply;
@@ -49,7 +52,7 @@ pub use self::{
     cluster::{Cluster, Connections, Files, Message},
     destroy::destroy,
     doctor::doctor,
-    error::{Error, Result},
+    error::{Error, ErrorKind, Result},
     history::history,
     init::init,
     rehearse::rehearse,
@@ -60,6 +63,8 @@ pub use fmp_bundle as bundle;
 pub use fmp_core as core;
 pub use fmp_exec as exec;
 pub use fmp_plan as planner;
+#[doc(inline)]
+pub use fmp_plan::{Graph, Planner};
 pub use fmp_providers as providers;
 pub use fmp_sim as sim;
 

@@ -15,7 +15,7 @@ use fmp_exec::{
     Context, ExtraQuestions, Provider, Questions, ask,
     provider::{BackupQuestion, HealthQuestion, NameQuestion},
 };
-use fmp_plan::upgrade::{Goal, HopPlan};
+use fmp_plan::{HopPlan, Planner};
 pub use fmp_providers::driver::{observe, observe_in_detail};
 
 /// The port of every DNS server.
@@ -91,9 +91,10 @@ async fn try_objects(providers: &[Arc<dyn Provider>], objects: &[Object], observ
 /// Observes a cluster, and asks about the requirements of its hosts if the verdict depends on them.
 pub(crate) async fn for_verdict(
     providers: &[Arc<dyn Provider>],
-    goal: Goal<'_>,
+    planner: &Planner<'_>,
     mut questions: Questions,
 ) -> Observation {
+    let goal = planner.goal();
     // Nearly every plan on a route begins a hop.
     if goal.route.is_direct() {
         let observed = observe_in_detail(providers, &Context::default(), &questions).await;
@@ -105,12 +106,14 @@ pub(crate) async fn for_verdict(
     observe_in_detail(providers, &Context::default(), &questions).await
 }
 
-/// Makes the plan and its verdict, and adds the answers of the API that they need to the observation.
+/// Makes the plan and its verdict, and adds the answers of the API that they need to the observation. The result is that of
+/// [`Planner::plan`] for the returned observation. The plan decides which answers the verdict needs, and is made only once.
 pub(crate) async fn plan(
     providers: &[Arc<dyn Provider>],
-    goal: Goal<'_>,
+    planner: &Planner<'_>,
     mut observed: Observation,
 ) -> Result<(Observation, HopPlan), role::LowerError> {
+    let goal = planner.goal();
     add_dry_runs_on_route(providers, goal.spec, goal.route, &mut observed).await;
     let draft = goal.draft(&observed, &observed.details, &goal.lower(&observed))?;
     if goal.needs_risks(&observed, &draft) {
@@ -119,8 +122,8 @@ pub(crate) async fn plan(
             observed.details.risks = provider.risks(upgrade_to).await.or(observed.details.risks);
         }
     }
-    let planned = goal.judge(draft, &observed, &observed.details, &goal.lower(&observed))?;
-    Ok((observed, planned))
+    let judged = goal.judge(draft, &observed, &observed.details, &goal.lower(&observed))?;
+    Ok((observed, judged))
 }
 
 /// The old name of [`add_health`].

@@ -1,5 +1,12 @@
 //! Operates a simulated cluster through the library alone, as a program does that embeds FMP.
 
+#![expect(clippy::unwrap_used, reason = "an unexpected error makes a test fail")]
+
+#[path = "library/errors.rs"]
+mod errors;
+#[path = "library/planner.rs"]
+mod planner;
+
 use std::{
     fs,
     path::PathBuf,

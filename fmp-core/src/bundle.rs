@@ -270,6 +270,14 @@ impl Lock {
     }
 }
 
+impl FromStr for Lock {
+    type Err = LockError;
+
+    fn from_str(text: &str) -> Result<Self, LockError> {
+        Self::parse(text)
+    }
+}
+
 impl FromIterator<Entry> for Lock {
     /// Collects entries into a lock. If several entries have the same name, the last one stays.
     fn from_iter<I: IntoIterator<Item = Entry>>(entries: I) -> Self {

@@ -1,35 +1,80 @@
-//! The planner compares the wanted resources with the observed ones and makes a plan: ordered steps that are safe to carry
-//! out.
+//! The planner of FMP. It compares the wanted state of a Kubernetes cluster with the observed one, and makes a plan: ordered steps
+//! that are safe to carry out.
 //!
-//! The crate is pure: no I/O, clock, randomness, environment variables or async. [`plan()`] returns the same bytes for the
-//! same inputs, on any day and in any process.
+//! The crate is pure: no I/O, clock, randomness, environment variables or async. Equal inputs give the same bytes, on any day and
+//! in any process. A program that only plans needs no other crate of FMP. To observe and change clusters, use the crate `fmp`,
+//! which exports this one as `fmp::planner`.
+//!
+//! ```
+//! use std::fs::read_to_string;
+//!
+//! use fmp_plan::{Action, Planner, render};
+//!
+//! # std::env::set_current_dir("../tests/released/stored/settings-2-upgrade")?;
+//! let spec = read_to_string("cluster.toml")?.parse()?;
+//! let lock = read_to_string("bundle.lock")?.parse()?;
+//! let observation = read_to_string("observed.json")?.parse()?; // from `fmp observe`
+//! let planned = Planner::new(&spec, &lock)?.plan(&observation)?;
+//!
+//! print!("{}", render::text(&planned.plan));
+//! for step in &planned.plan.steps {
+//!     if let Action::DrainNode { node, .. } = &step.action {
+//!         println!("{node} is drained: {}", step.reason);
+//!     }
+//! }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! | to | use |
+//! |---|---|
+//! | read `cluster.toml`, `bundle.lock`, manifests and observations | [`model`] |
+//! | make a plan | [`Planner`], which returns a [`HopPlan`] |
+//! | see what a plan does | [`Plan`], [`Step`], [`Action`] |
+//! | see whether it may be carried out | [`HopPlan::standing`], [`verdict`] |
+//! | print it, or compare it with a snapshot | [`render`] |
+//! | save it for `fmp apply` | [`codec`] |
+//! | ask what depends on what | [`Graph`] |
+//!
+//! The feature `internals` adds the parts of the planner to this reference. Programs can use them without the feature.
 
 pub mod action;
 mod basis;
 pub mod codec;
 mod diff;
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub mod doctor;
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub mod dry_run;
 mod expand;
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub mod fact;
+mod graph;
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub mod lint;
+pub mod model;
 #[cfg(test)]
 mod oracle;
 pub mod plan;
+mod planner;
 mod postpone;
 pub mod render;
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub mod safety;
 mod snapshot;
 pub mod step;
 #[cfg(test)]
 mod testing;
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub mod updates;
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub mod upgrade;
 pub mod verdict;
 
 use std::collections::BTreeMap;
 
+#[doc(inline)]
 pub use action::{Action, ActionKind};
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub use basis::{Changed, changed};
 use fmp_core::{
     Digest, NodeName,
@@ -44,9 +89,16 @@ use fmp_core::{
     },
     spec::Spec,
 };
+pub use graph::{Graph, Vertex};
+#[doc(inline)]
 pub use plan::Plan;
+pub use planner::Planner;
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub use snapshot::without_snapshot;
+#[doc(inline)]
 pub use step::{Step, StepId};
+#[doc(inline)]
+pub use upgrade::HopPlan;
 
 use crate::{
     diff::{Delta, Extra, Release, Sides, TrustMap, Work},
@@ -56,6 +108,7 @@ use crate::{
 };
 
 /// The inputs of the planner.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 #[derive(Debug, Clone, Copy)]
 pub struct Inputs<'a> {
     /// The parsed `cluster.toml`.
@@ -71,12 +124,14 @@ pub struct Inputs<'a> {
 }
 
 /// Makes the plan that turns the observed state into the wanted one.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub fn plan(inputs: Inputs<'_>) -> Plan {
     plan_with(inputs, &Unread::default())
 }
 
 /// Makes a plan like [`plan()`]. `unread` lists files in folders of manifests that contain no object or are not read. An
 /// object whose manifest may have been in such a file is not deleted.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub fn plan_with(inputs: Inputs<'_>, unread: &Unread) -> Plan {
     plan_with_release(inputs, unread, &Release::default())
 }

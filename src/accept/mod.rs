@@ -13,7 +13,7 @@ use std::{path::PathBuf, time::Instant};
 
 pub use self::report::{Check, Machine, Outcome, Report};
 use self::{hosts::Hosts, probes::Probes};
-use crate::{Cluster, Result};
+use crate::{Cluster, ErrorKind, Result};
 
 /// The namespace of the pods and volumes that the checks create.
 pub const NAMESPACE: &str = "fmp-accept";
@@ -88,7 +88,7 @@ impl<F: FnMut(&Check)> Checks<F> {
 pub async fn accept(cluster: &Cluster, options: &Options, on_check: impl FnMut(&Check)) -> Result<Report> {
     cluster.check_credentials()?;
     if let Some(key) = options.identity.as_ref().filter(|key| !key.exists()) {
-        return Err(miette::miette!("the key {} does not exist", key.display()).into());
+        return Err(ErrorKind::Input.error(miette::miette!("the key {} does not exist", key.display())));
     }
     let diagnosis = examine::diagnosis(cluster).await?;
     let mut checks = Checks { done: Vec::new(), on_check };

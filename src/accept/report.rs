@@ -12,7 +12,7 @@ use fmp_core::{
 use serde::Serialize;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use crate::{Cluster, Result, replace::replace_file, status::Status};
+use crate::{Cluster, ErrorKind, Result, error::WithKind as _, replace::replace_file, status::Status};
 
 /// The result of [`accept`](super::accept()).
 #[derive(Debug, Clone, Serialize)]
@@ -164,7 +164,7 @@ impl Report {
     /// # Errors
     /// A file can't be written.
     pub fn save(&self, markdown: &Path, json: &Path) -> Result<()> {
-        replace_file(markdown, None, |out| out.write_all(self.markdown().as_bytes()))?;
-        Ok(replace_file(json, None, |out| writeln!(out, "{}", serde_json::to_string_pretty(self)?))?)
+        replace_file(markdown, None, |out| out.write_all(self.markdown().as_bytes())).kind(ErrorKind::Io)?;
+        replace_file(json, None, |out| writeln!(out, "{}", serde_json::to_string_pretty(self)?)).kind(ErrorKind::Io)
     }
 }

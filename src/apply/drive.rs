@@ -11,7 +11,6 @@ use fmp_core::{
     NodeName,
     observed::{Observation, Observed},
     spec::Spec,
-    upgrade::Route,
 };
 use fmp_exec::{
     Applied, Context, Judgement, Provider, Questions,
@@ -20,10 +19,7 @@ use fmp_exec::{
     lease::client::LeaseClient,
     run::{Run, RunCommand, RunEnd, RunEvent, earlier, uncordons_after_failed_drains},
 };
-use fmp_plan::{
-    Plan, Standing, Step, codec,
-    upgrade::{Goal, HopPlan},
-};
+use fmp_plan::{HopPlan, Plan, Planner, Standing, Step, codec};
 use fmp_providers::driver::{self, DriveError, Judge, lease::Lease};
 
 use super::{ApplyError, Approval, Event, Options, Report, interrupts::Interrupts, process};
@@ -38,7 +34,7 @@ const UPGRADE_PAUSE_MS: u64 = 5_000;
 #[derive(Clone, Copy)]
 pub(super) struct TargetState<'a> {
     pub(super) spec: &'a Spec,
-    pub(super) route: &'a Route,
+    pub(super) planner: &'a Planner<'a>,
     pub(super) questions: &'a Questions,
 }
 
@@ -74,7 +70,7 @@ impl<'a, 'o> Driver<'a, 'o> {
         interrupts: &'a Interrupts,
         options: &'a mut Options<'o>,
     ) -> Self {
-        let run = Run::new(process::record_of_this_process(), options.approval).on_route(target.route);
+        let run = Run::new(process::record_of_this_process(), options.approval).on_route(target.planner.goal().route);
         let run = if options.waits_for_api { run } else { run.without_api_retries() };
         Self {
             target,
@@ -165,22 +161,22 @@ impl<'a, 'o> Driver<'a, 'o> {
     }
 
     async fn plan(&mut self, after_ms: u64) -> Result<(Observation, HopPlan), ApplyError> {
-        let TargetState { spec, route, questions } = self.target;
+        let TargetState { spec, planner, questions } = self.target;
         tokio::time::sleep(Duration::from_millis(after_ms)).await;
         let mut questions = questions.clone();
         if self.planned.is_none() {
             observe::add_requirements(&mut questions, spec);
         }
         let unread = self.options.unread.clone();
-        let mut observed = observe::for_verdict(self.providers, Goal::new(spec, route, &unread), questions).await;
+        let mut observed = observe::for_verdict(self.providers, planner, questions).await;
         self.run.leave_out_stuck_hosts(&mut observed.observed);
         let unread = match (self.options.newer_files)(&observed) {
             Some(until) => unread.until_newer(until),
             None => unread,
         };
         let checkout = self.options.cluster.map(|cluster| cluster.checkout(&observed)).unwrap_or_default();
-        let goal = Goal::new(spec, route, &unread).with_checkout(checkout);
-        observe::plan(self.providers, goal, observed).await.map_err(ApplyError::Plan)
+        let planner = planner.clone().with_unread(unread).with_checkout(checkout);
+        observe::plan(self.providers, &planner, observed).await.map_err(ApplyError::Plan)
     }
 
     async fn take_lease(&mut self, lease: LeaseClient) -> Result<Vec<RunCommand>, ApplyError> {

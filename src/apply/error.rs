@@ -5,7 +5,7 @@ use fmp_exec::lease::Refused;
 use fmp_providers::driver::DriveError;
 use miette::miette;
 
-use crate::upgrade::Obstacles;
+use crate::{ErrorKind, upgrade::Obstacles};
 
 /// The reason why the last round of a run did not start. This round changed nothing.
 #[derive(Debug, thiserror::Error)]
@@ -40,6 +40,21 @@ pub enum ApplyError {
     Stopped,
 }
 
+impl ApplyError {
+    /// The kind that this error has as an [`Error`](crate::Error).
+    pub const fn kind(&self) -> ErrorKind {
+        match self {
+            Self::Questions(cause) | Self::Plan(cause) => ErrorKind::of(cause),
+            Self::Unfit(_) | Self::Upgrade(_) => ErrorKind::Refused,
+            Self::Refused(Refused::NoMajority { .. }) => ErrorKind::Unreachable,
+            Self::Refused(Refused::Held(_) | Refused::Overtaken(_)) | Self::Unfenced(_) => ErrorKind::Busy,
+            Self::Rejected(DriveError::Plan(_)) => ErrorKind::Input,
+            Self::NoLease(_) | Self::Rejected(_) => ErrorKind::Unsupported,
+            Self::Stopped => ErrorKind::Stopped,
+        }
+    }
+}
+
 impl From<ApplyError> for crate::Error {
     /// Adds advice to the error.
     fn from(error: ApplyError) -> Self {
@@ -48,8 +63,8 @@ impl From<ApplyError> for crate::Error {
         match &error {
             ApplyError::Questions(cause) => Self::no_questions(cause),
             ApplyError::Plan(cause) => Self::no_plan(cause),
-            ApplyError::Unfenced(_) => miette!(help = help, "{error}").into(),
-            _ => miette::Report::from_err(error).into(),
+            ApplyError::Unfenced(_) => error.kind().error(miette!(help = help, "{error}")),
+            _ => error.kind().error(miette::Report::from_err(error)),
         }
     }
 }

@@ -22,7 +22,6 @@ use fmp_core::{
     check::{self, TrialResults, Trials},
     observed::Observed,
     spec::Spec,
-    upgrade::Route,
 };
 pub use fmp_exec::run::{Approval, RoundResult, RunEnd, RunNews};
 use fmp_exec::{
@@ -34,7 +33,7 @@ use fmp_exec::{
     run,
 };
 pub use fmp_plan::verdict::unfit;
-use fmp_plan::{Plan, Standing};
+use fmp_plan::{Plan, Planner, Standing};
 use fmp_providers::driver::{self, lease::Lease};
 use interrupts::Interrupts;
 pub use options::{Event, NewerFiles, Options};
@@ -58,8 +57,8 @@ pub async fn apply(
     let interrupts = Interrupts::default();
     let mut options = Options { first: None, interrupts: Options::no_interrupts(), ..options };
     let questions = observe::questions(spec, lock).map_err(ApplyError::Questions)?;
-    let route = Route::new(spec, lock).map_err(ApplyError::Questions)?;
-    let target = TargetState { spec, route: &route, questions: &questions };
+    let planner = Planner::new(spec, lock).map_err(ApplyError::Questions)?;
+    let target = TargetState { spec, planner: &planner, questions: &questions };
     let driver = Driver::new(target, providers, &interrupts, &mut options);
     tokio::select! {
         report = Box::pin(driver.run(first)) => report,

@@ -7,7 +7,7 @@ use fmp_exec::run::earlier::still_running;
 use fmp_plan::{Plan, Standing, lint, upgrade::HopPlan};
 
 use super::{ApplyError, Approval, Event, Options, Report, RunEnd, record, saved::plan_to_carry_out};
-use crate::{Cluster, Connections, Result, observe::QuestionSet, upgrade::Obstacles};
+use crate::{Cluster, Connections, ErrorKind, Result, observe::QuestionSet, upgrade::Obstacles};
 
 /// Why a plan is not carried out. Nothing was changed.
 #[derive(Debug)]
@@ -48,6 +48,12 @@ impl fmt::Display for Refusal {
 }
 
 impl std::error::Error for Refusal {}
+
+impl From<Refusal> for crate::Error {
+    fn from(refusal: Refusal) -> Self {
+        ErrorKind::Refused.error(miette::Report::from_err(refusal))
+    }
+}
 
 /// A plan that has passed all checks.
 #[derive(Debug)]

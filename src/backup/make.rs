@@ -14,7 +14,7 @@ use fmp_core::{
 use fmp_providers::transport::{Input, Transport};
 use miette::{IntoDiagnostic as _, WrapErr as _, miette};
 
-use crate::{Cluster, Result};
+use crate::{Cluster, ErrorKind, Result, error::WithKind as _};
 
 /// The largest part of a backup that is copied at once, in bytes. The memory has to hold it.
 const PART_BYTES: u64 = 16 << 20;
@@ -43,29 +43,28 @@ pub async fn backup(cluster: &Cluster, to: impl AsRef<Path>) -> Result<Saved> {
     if cluster.spec.backup.is_none() {
         let help =
             "add `[backup]` with your public key to cluster.toml, then run `fmp apply`; docs/BACKUP.md shows how";
-        return Err(miette!(
-            help = help,
-            "cluster.toml has no section [backup], so it is not known who may read backups"
-        )
-        .into());
+        let unknown =
+            miette!(help = help, "cluster.toml has no section [backup], so it is not known who may read backups");
+        return Err(ErrorKind::Unsupported.error(unknown));
     }
     let (connections, to) = (cluster.connections()?, to.as_ref());
     if let Some(world) = &connections.world {
-        return Ok(super::simulated::make(cluster, world, to).await?);
+        return super::simulated::make(cluster, world, to).await.kind(ErrorKind::Host);
     }
-    fs::create_dir_all(to).into_diagnostic().wrap_err_with(|| to.display().to_string())?;
+    fs::create_dir_all(to).into_diagnostic().wrap_err_with(|| to.display().to_string()).kind(ErrorKind::Io)?;
     for (node, _) in cluster.spec.mains() {
         let link = &connections.links[node];
         match make(link).await {
             Ok(made) => {
-                let path = fetch(link, &made, to).await.wrap_err_with(|| copy_error(node, &made))?;
+                let path =
+                    fetch(link, &made, to).await.wrap_err_with(|| copy_error(node, &made)).kind(ErrorKind::Host)?;
                 let MadeBackup { bytes, revision, keys, .. } = made;
                 return Ok(Saved { path, node: node.clone(), bytes, revision, keys });
             }
             Err(why) => cluster.note(&format!("{node} made no backup: {why}")),
         }
     }
-    Err(no_main().into())
+    Err(ErrorKind::Host.error(no_main()))
 }
 
 pub(super) fn no_main() -> miette::Report {

@@ -27,7 +27,7 @@ pub(crate) use storage::found;
 pub use storage::{Listed, list};
 pub use workspace::remove_abandoned;
 
-use crate::{Cluster, Result};
+use crate::{Cluster, ErrorKind, Result, error::WithKind as _};
 
 /// A backup that can be restored.
 #[derive(Debug, Clone)]
@@ -45,7 +45,8 @@ pub struct Verified {
 /// # Errors
 /// The key does not fit; or the backup is damaged, incomplete, or that of another cluster.
 pub async fn verify(cluster: &Cluster, file: &Path, identity: &Path) -> Result<Verified> {
-    let backup = OpenBackup::open(cluster, &found(cluster, file).await?.path(), identity).await?;
+    let backup =
+        OpenBackup::open(cluster, &found(cluster, file).await?.path(), identity).await.kind(ErrorKind::Input)?;
     let objects = match &backup.simulated {
         Some(content) => content.object_keys().fold(BTreeMap::new(), |mut counts, key| {
             *counts.entry(key.split('/').next().unwrap_or_default().to_owned()).or_default() += 1;

@@ -80,13 +80,13 @@ pub(crate) fn open(cluster: &Cluster, file: &Path) -> miette::Result<OpenBackup>
 }
 
 /// The folder that stands for the bucket.
-pub(super) fn bucket(cluster: &Cluster) -> miette::Result<PathBuf> {
+pub(super) fn bucket(cluster: &Cluster) -> crate::Result<PathBuf> {
     let storage = cluster.spec.backup.as_ref().and_then(|backups| backups.storage.as_ref());
     storage.map(|_| cluster.files.file.with_extension("sim.bucket")).ok_or_else(crate::cluster::no_storage)
 }
 
 /// The backups in the bucket. The newest is the last.
-pub(super) fn list(cluster: &Cluster) -> miette::Result<Vec<Listed>> {
+pub(super) fn list(cluster: &Cluster) -> crate::Result<Vec<Listed>> {
     let listed = |entry: fs::DirEntry| {
         let name = entry.file_name().into_string().ok()?;
         let (_, time) = id_and_time_of_backup(&cluster.spec.name, name.strip_suffix(SUFFIX)?)?;

@@ -17,7 +17,7 @@ use fmp_core::{KubeVersion, bundle::Lock, host_program, role, spec::Spec};
 use miette::IntoDiagnostic as _;
 
 pub use self::programs::read_spec;
-use crate::{Files, Result, platform::toml_text};
+use crate::{ErrorKind, Files, Result, error::WithKind as _, platform::toml_text};
 
 /// The flags of `fmp bundle build`. Start with `Options::default()`.
 #[derive(Debug, Clone, Default)]
@@ -64,7 +64,7 @@ pub fn build_bundle(
     options: &Options,
     events: &(dyn Fn(Event) + Sync),
 ) -> Result<Lock> {
-    Ok(build(files, spec, options, events)?)
+    build(files, spec, options, events).kind(ErrorKind::Bundle)
 }
 
 fn build(

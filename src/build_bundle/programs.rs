@@ -7,7 +7,7 @@ use fmp_core::{bundle::Lock, spec::Spec};
 use miette::IntoDiagnostic as _;
 
 use super::{Event, Options, bundle_description};
-use crate::{Files, Result};
+use crate::{ErrorKind, Files, Result, error::WithKind as _};
 
 /// Reads `cluster.toml` like [`Files::read_spec`]. Programs that the manifests need and that the store lacks are built first, in the
 /// versions of the lock. The lock stays as it is.
@@ -15,6 +15,10 @@ use crate::{Files, Result};
 /// # Errors
 /// The outer error says that a program can't be built, the inner one that a file has mistakes.
 pub fn read_spec(files: &Files, options: &Options, events: &(dyn Fn(Event) + Sync)) -> Result<Result<Spec>> {
+    build_and_read(files, options, events).kind(ErrorKind::Bundle)
+}
+
+fn build_and_read(files: &Files, options: &Options, events: &(dyn Fn(Event) + Sync)) -> Result<Result<Spec>> {
     let missing: BTreeSet<String> = files.missing_programs().map(str::to_owned).collect();
     let Some(machines) = files.read_spec_of_machines().ok().filter(|_| !missing.is_empty()) else {
         return Ok(files.read_spec());

@@ -16,7 +16,7 @@ use fmp_providers::simulated::state_file;
 use miette::{IntoDiagnostic as _, WrapErr as _, miette};
 
 use super::{manifests, referenced_files, simulated_lock, text::read};
-use crate::Result;
+use crate::{ErrorKind, Result, error::WithKind as _};
 
 /// The paths of a cluster's files. The path of `cluster.toml` converts into them.
 #[derive(Debug, Clone)]
@@ -61,7 +61,7 @@ impl Files {
     /// # Errors
     /// A file can't be read or has mistakes. The error lists all mistakes in `cluster.toml`.
     pub fn read_spec(&self) -> Result<Spec> {
-        Ok(self.read_all()?.spec)
+        Ok(self.read_all().kind(ErrorKind::Config)?.spec)
     }
 
     /// Reads `cluster.toml` without its manifests and its platform.
@@ -69,7 +69,7 @@ impl Files {
     /// # Errors
     /// The file can't be read or has mistakes.
     pub fn read_spec_of_machines(&self) -> Result<Spec> {
-        Ok(self.read_machines()?.spec)
+        Ok(self.read_machines().kind(ErrorKind::Config)?.spec)
     }
 
     /// The programs that are needed to read the manifests, and that the store lacks.
@@ -89,8 +89,9 @@ impl Files {
     pub fn read_lock(&self) -> Result<Lock> {
         let path = self.lock_path();
         let help = "run `fmp bundle build`, which writes it, or name another file with `--lock`";
-        let lock = fmp_bundle::lock::read(&path).map_err(miette::Report::new)?;
-        Ok(lock.ok_or_else(|| miette!(help = help, "there is no bundle lock at {}", path.display()))?)
+        let lock = fmp_bundle::lock::read(&path).map_err(miette::Report::new).kind(ErrorKind::Bundle)?;
+        lock.ok_or_else(|| miette!(help = help, "there is no bundle lock at {}", path.display()))
+            .kind(ErrorKind::Bundle)
     }
 
     /// Opens the store.
@@ -100,15 +101,15 @@ impl Files {
     pub fn open_store(&self) -> Result<Store> {
         let path = self.store.clone().or_else(default_store).ok_or_else(|| {
             miette!(help = "name a folder with `--store`", "there is no home directory in which to keep the bundle")
-        })?;
-        Ok(Store::open(path).into_diagnostic()?)
+        });
+        path.and_then(|path| Store::open(path).into_diagnostic()).kind(ErrorKind::Io)
     }
 
     /// The lock for a cluster. A simulated cluster needs no file.
     pub(super) fn lock_for(&self, spec: &Spec) -> Result<Lock> {
         let is_optional = spec.environment == Environment::Sim && self.lock.is_none();
         if is_optional && matches!(self.lock_path().try_exists(), Ok(false)) {
-            return Ok(simulated_lock::of(spec, &state_file(&self.file))?);
+            return simulated_lock::of(spec, &state_file(&self.file)).kind(ErrorKind::Bundle);
         }
         self.read_lock()
     }

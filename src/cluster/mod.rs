@@ -29,13 +29,14 @@ use fmp_core::{
 };
 use fmp_exec::{Context, ExtraQuestions, Questions};
 use fmp_plan::{
-    Plan,
+    Plan, Planner,
     upgrade::{Goal, HopPlan},
 };
 use miette::miette;
 
 use crate::{
-    Error, Result,
+    Error, ErrorKind, Result,
+    error::WithKind as _,
     observe::{self, QuestionSet},
 };
 
@@ -78,7 +79,7 @@ impl Cluster {
     /// A file can't be read or has mistakes. The error lists all mistakes in `cluster.toml`.
     pub fn open(files: impl Into<Files>) -> Result<Self> {
         let files = files.into();
-        Self::new(files.read_all()?, files)
+        Self::new(files.read_all().kind(ErrorKind::Config)?, files)
     }
 
     /// Like [`open`](Self::open), but does not read manifests and the files of the platform, so these may be missing. That is enough
@@ -88,7 +89,7 @@ impl Cluster {
     /// `cluster.toml` or the lock can't be read or has mistakes.
     pub fn open_machines(files: impl Into<Files>) -> Result<Self> {
         let files = files.into();
-        Self::new(files.read_machines()?, files)
+        Self::new(files.read_machines().kind(ErrorKind::Config)?, files)
     }
 
     fn new(Content { mut spec, text, unread, secret_values }: Content, files: Files) -> Result<Self> {
@@ -150,7 +151,7 @@ impl Cluster {
         if let Some(connections) = self.connections.get() {
             return Ok(connections);
         }
-        let connections = self.connect()?;
+        let connections = self.connect().kind(ErrorKind::Access)?;
         Ok(self.connections.get_or_init(|| connections))
     }
 
@@ -172,10 +173,9 @@ impl Cluster {
     /// Fails like [`observe`](Self::observe) and [`plan`](Self::plan).
     pub async fn observe_and_plan(&self, set: QuestionSet) -> Result<(Observation, HopPlan)> {
         let (providers, questions) = (&self.connections()?.providers, self.questions_of(set)?);
-        let goal = self.goal()?;
-        let observed = observe::for_verdict(providers, goal, questions).await;
-        let planned = observe::plan(providers, goal.with_checkout(self.checkout(&observed)), observed).await;
-        planned.map_err(|cause| Error::no_plan(&cause))
+        let planner = self.planner()?;
+        let observed = observe::for_verdict(providers, &planner, questions).await;
+        Ok(observe::plan(providers, &planner.with_checkout(self.checkout(&observed)), observed).await?)
     }
 
     fn questions_of(&self, set: QuestionSet) -> Result<Questions> {
@@ -207,8 +207,7 @@ impl Cluster {
     /// # Errors
     /// Fails like [`plan`](Self::plan).
     pub fn plan_hop(&self, observed: &Observation) -> Result<HopPlan> {
-        let planned = self.goal()?.with_checkout(self.checkout(observed)).plan(observed, &observed.details);
-        planned.map_err(|cause| Error::no_plan(&cause))
+        Ok(self.planner()?.with_checkout(self.checkout(observed)).plan(observed)?)
     }
 
     /// The last hop that FMP has begun on this cluster. It may be unfinished.
@@ -239,17 +238,17 @@ impl Cluster {
                     writes ~/.docker/config.json";
         match &self.credentials {
             None | Some(Ok(_)) => Ok(()),
-            Some(Err(why)) => Err(miette!(help = help, "{why}").into()),
+            Some(Err(why)) => Err(ErrorKind::Access.error(miette!(help = help, "{why}"))),
         }
     }
 
     /// The keys of the storage for backups.
-    pub(crate) fn storage_keys(&self) -> miette::Result<&Credentials> {
+    pub(crate) fn storage_keys(&self) -> Result<&Credentials> {
         let help =
             "write `aws_access_key_id = …` and `aws_secret_access_key = …` into the file, as `aws configure` does";
         match &self.storage_keys {
             Some(Ok(keys)) => Ok(keys),
-            Some(Err(why)) => Err(miette!(help = help, "{why}")),
+            Some(Err(why)) => Err(ErrorKind::Access.error(miette!(help = help, "{why}"))),
             None => Err(no_storage()),
         }
     }
@@ -263,7 +262,8 @@ impl Cluster {
         let connections = self.connections()?;
         if connections.world.is_some() {
             let help = "use `fmp status` or `fmp observe` to see its state";
-            return Err(miette!(help = help, "this cluster is simulated, so no program can run on its hosts").into());
+            let simulated = miette!(help = help, "this cluster is simulated, so no program can run on its hosts");
+            return Err(ErrorKind::Unsupported.error(simulated));
         }
         Ok(connections)
     }
@@ -278,7 +278,12 @@ impl Cluster {
         let missing = || {
             miette!(help = help, "the cluster was opened without its manifests, so a plan would delete their objects")
         };
-        Ok(self.unread.as_ref().ok_or_else(missing)?)
+        self.unread.as_ref().ok_or_else(missing).kind(ErrorKind::Unsupported)
+    }
+
+    /// The planner for the files of this cluster. It does not know the state of the checkout, which depends on an observation.
+    pub(crate) fn planner(&self) -> Result<Planner<'_>> {
+        Ok(Planner::new(&self.spec, &self.lock)?.with_unread(self.unread_files()?.clone()))
     }
 
     /// The inputs of plans that do not depend on an observation.
@@ -300,8 +305,9 @@ impl Cluster {
     }
 }
 
-pub(crate) fn no_storage() -> miette::Report {
-    miette!(help = "docs/BACKUP.md shows how to add it", "cluster.toml has no section [backup.storage]")
+pub(crate) fn no_storage() -> Error {
+    let help = "docs/BACKUP.md shows how to add it";
+    ErrorKind::Unsupported.error(miette!(help = help, "cluster.toml has no section [backup.storage]"))
 }
 
 impl fmt::Debug for Cluster {

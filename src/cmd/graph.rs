@@ -3,8 +3,7 @@
 use std::fmt::Write as _;
 
 use clap::{Args, ValueEnum};
-use fmp::{Cluster, Files, picture};
-use fmp_core::{graph::Desired, role};
+use fmp::{Cluster, Files, Graph, picture};
 use miette::miette;
 
 use super::{Exit, output};
@@ -40,19 +39,19 @@ pub(crate) fn nodes(files: &Files, args: &GraphArgs) -> miette::Result<Exit> {
 
 /// `fmp graph`.
 pub(crate) fn run(cluster: &Cluster) -> miette::Result<Exit> {
-    let desired = role::questions_graph(cluster.spec(), cluster.lock()).map_err(|error| miette!("{error}"))?;
-    output::print(&dot(&desired));
+    let graph = Graph::new(cluster.spec(), cluster.lock()).map_err(|error| miette!("{error}"))?;
+    output::print(&dot(&graph));
     Ok(Exit::Success)
 }
 
 /// The graph in Graphviz' language, with an arrow from each resource to those that depend on it.
-fn dot(desired: &Desired) -> String {
+fn dot(graph: &Graph) -> String {
     let mut out = String::from("digraph cluster {\n  rankdir=LR;\n  node [shape=box, fontname=monospace];\n");
-    for (handle, id, _) in desired.iter() {
-        let id = id.to_string();
+    for vertex in graph.iter() {
+        let id = vertex.to_string();
         _ = writeln!(out, "  {id:?};");
-        for needed in desired.dependencies(handle) {
-            _ = writeln!(out, "  {:?} -> {id:?};", desired.id(*needed).to_string());
+        for needed in vertex.dependencies() {
+            _ = writeln!(out, "  {:?} -> {id:?};", needed.to_string());
         }
     }
     out.push_str("}\n");

@@ -13,7 +13,9 @@ use miette::IntoDiagnostic as _;
 
 use super::{Diagnosis, journals};
 use crate::{
-    Cluster, Result, plans,
+    Cluster, ErrorKind, Result,
+    error::WithKind as _,
+    plans,
     redact::redact,
     replace::{PRIVATE_MODE, replace_file},
     status::Status,
@@ -90,7 +92,7 @@ impl SupportArchive {
     /// # Errors
     /// The file can't be written.
     pub fn save(&self, path: &Path) -> Result<()> {
-        Ok(replace_file(path, Some(PRIVATE_MODE), |out| self.write(out))?)
+        replace_file(path, Some(PRIVATE_MODE), |out| self.write(out)).kind(ErrorKind::Io)
     }
 
     /// Writes the files as a gzipped tar archive.

@@ -19,7 +19,7 @@ use fmp_core::{
 use miette::{IntoDiagnostic, WrapErr};
 
 use self::platform::Archive;
-use crate::{Files, Result, replace::replace_file};
+use crate::{Files, Result, error::WithKind as _, replace::replace_file};
 
 const LOCAL: &str = include_str!("templates/local.toml");
 const SIM: &str = include_str!("templates/sim.toml");
@@ -79,13 +79,17 @@ pub fn init(files: &Files, environment: Environment, purpose: Purpose) -> Result
     let mut file = match OpenOptions::new().write(true).create_new(true).open(path) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {
             let help = "edit it, or name another file with `--file`";
-            return Err(miette::miette!(help = help, "{} exists already, and stays as it is", path.display()).into());
+            let exists = miette::miette!(help = help, "{} exists already, and stays as it is", path.display());
+            return Err(crate::ErrorKind::Refused.error(exists));
         }
-        opened => opened.into_diagnostic().wrap_err_with(|| format!("{} can't be written", path.display()))?,
+        opened => {
+            let unwritten = || format!("{} can't be written", path.display());
+            opened.into_diagnostic().wrap_err_with(unwritten).kind(crate::ErrorKind::Io)?
+        }
     };
     // Editors look for this comment in the first lines.
-    write!(file, "#:schema ./{SCHEMA_NAME}\n{text}").into_diagnostic()?;
-    Ok(write_schema(&path.with_file_name(SCHEMA_NAME))?)
+    write!(file, "#:schema ./{SCHEMA_NAME}\n{text}").into_diagnostic().kind(crate::ErrorKind::Io)?;
+    write_schema(&path.with_file_name(SCHEMA_NAME)).kind(crate::ErrorKind::Io)
 }
 
 /// The text of the first `cluster.toml`. `locked` is the version of Kubernetes in an existing `bundle.lock`.

@@ -17,8 +17,9 @@ use fmp_providers::hosts::error_with_causes;
 use miette::{IntoDiagnostic as _, WrapErr as _};
 
 use crate::{
-    Cluster, Result,
+    Cluster, ErrorKind, Result,
     cluster::text,
+    error::WithKind as _,
     replace::{PRIVATE_MODE, replace_file},
 };
 
@@ -27,8 +28,9 @@ use crate::{
 /// # Errors
 /// The file can't be read, was changed after it was saved, or has an unknown format.
 pub fn read(path: &Path) -> Result<Plan> {
-    let plan = codec::read(&text::read(path)?).map_err(|error| miette::Report::msg(error_with_causes(&error)));
-    Ok(plan.wrap_err_with(|| format!("{} can't be used", path.display()))?)
+    let text = text::read(path).kind(ErrorKind::Input)?;
+    let plan = codec::read(&text).map_err(|error| miette::Report::msg(error_with_causes(&error)));
+    plan.wrap_err_with(|| format!("{} can't be used", path.display())).kind(ErrorKind::Input)
 }
 
 /// Saves a plan, as `fmp plan --out` does. Only its owner may read the file.
@@ -36,7 +38,7 @@ pub fn read(path: &Path) -> Result<Plan> {
 /// # Errors
 /// The file can't be written. An existing file then stays as it is.
 pub fn save(plan: &Plan, path: &Path) -> Result<()> {
-    Ok(replace_file(path, Some(PRIVATE_MODE), |out| codec::write(plan, out))?)
+    replace_file(path, Some(PRIVATE_MODE), |out| codec::write(plan, out)).kind(ErrorKind::Io)
 }
 
 /// Reads an observation that `fmp observe` has printed.
@@ -44,8 +46,9 @@ pub fn save(plan: &Plan, path: &Path) -> Result<()> {
 /// # Errors
 /// The file can't be read or is no observation.
 pub fn read_observation(path: &Path) -> Result<Observation> {
-    let observed = serde_json::from_str(&text::read(path)?).into_diagnostic();
-    Ok(observed.wrap_err_with(|| format!("{} is not an observation as `fmp observe` prints it", path.display()))?)
+    let observed = text::read(path).kind(ErrorKind::Input)?.parse().into_diagnostic();
+    let other = || format!("{} is not an observation as `fmp observe` prints it", path.display());
+    observed.wrap_err_with(other).kind(ErrorKind::Input)
 }
 
 /// The complete plan as `fmp plan --out` saves it.

@@ -19,7 +19,7 @@ use miette::{IntoDiagnostic as _, WrapErr as _, miette};
 
 pub use self::decisions::{BadDecision, Database, Decisions, Entrance, NameOfImage, RandomSecret};
 pub(crate) use self::write::toml_text;
-use crate::{Cluster, Result};
+use crate::{Cluster, ErrorKind, Result, error::WithKind as _};
 
 /// What [`pack`] has found. The archive was written if [`is_complete`](Self::is_complete).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -70,21 +70,26 @@ impl Report {
 pub fn pack(folder: &Path, to: &Path, decisions: &Decisions) -> Result<Report> {
     if to.symlink_metadata().is_ok() {
         let help = "remove it, or name another folder with `--out`";
-        return Err(miette!(help = help, "{} exists already, and stays as it is", to.display()).into());
+        return Err(ErrorKind::Refused.error(miette!(
+            help = help,
+            "{} exists already, and stays as it is",
+            to.display()
+        )));
     }
     // Beside the archive, because images may be too large for the system's temporary folder.
     let parent = to.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let mut report = Report { notes: notes_about_leftovers(parent), ..Report::default() };
     let scratch = tempfile::Builder::new().prefix(SCRATCH).tempdir_in(parent);
-    let scratch = scratch.into_diagnostic().wrap_err_with(|| format!("{} can't be written", to.display()))?;
-    let content = folder::read(folder, scratch.path(), &decisions.skipped, &mut report)?;
-    let described = objects::describe(&content.manifests, decisions, &mut report)?;
+    let unwritten = || format!("{} can't be written", to.display());
+    let scratch = scratch.into_diagnostic().wrap_err_with(unwritten).kind(ErrorKind::Io)?;
+    let content = folder::read(folder, scratch.path(), &decisions.skipped, &mut report).kind(ErrorKind::Input)?;
+    let described = objects::describe(&content.manifests, decisions, &mut report).kind(ErrorKind::Input)?;
     let images = images::choose(content.images, &described.needs, decisions, &mut report);
     report.images = images.keys().cloned().collect();
     if report.is_complete() {
         let new = scratch.path().join("archive");
         write::archive(&new, &described, &images)?;
-        std::fs::rename(&new, to).into_diagnostic().wrap_err_with(|| format!("{} can't be written", to.display()))?;
+        std::fs::rename(&new, to).into_diagnostic().wrap_err_with(unwritten).kind(ErrorKind::Io)?;
     }
     Ok(report)
 }

@@ -21,9 +21,10 @@ use fmp_providers::{
 use miette::{IntoDiagnostic as _, WrapErr as _, miette};
 
 use crate::{
-    Cluster, Connections, Result,
+    Cluster, Connections, ErrorKind, Result,
     apply::lease_of,
     backup::{self, OpenBackup},
+    error::WithKind as _,
     observe::QuestionSet,
 };
 
@@ -55,6 +56,12 @@ impl fmt::Display for Refusal {
 
 impl std::error::Error for Refusal {}
 
+impl From<Refusal> for crate::Error {
+    fn from(refusal: Refusal) -> Self {
+        ErrorKind::Refused.error(miette::Report::from_err(refusal))
+    }
+}
+
 /// A decrypted backup, and the cluster for which it was checked.
 #[derive(Debug)]
 pub struct Opened<'a> {
@@ -83,10 +90,11 @@ pub async fn open<'a>(cluster: &'a Cluster, file: &Path, identity: Option<&Path>
     let connections = cluster.connections()?;
     let file = backup::found(cluster, file).await?;
     let backup = match identity {
-        _ if cluster.is_simulated() => backup::open_simulated(cluster, &file.path())?,
-        Some(identity) => OpenBackup::open(cluster, &file.path(), identity).await?,
-        None => OpenBackup::of_snapshot(cluster, connections, &file.path()).await?,
+        _ if cluster.is_simulated() => backup::open_simulated(cluster, &file.path()),
+        Some(identity) => OpenBackup::open(cluster, &file.path(), identity).await,
+        None => OpenBackup::of_snapshot(cluster, connections, &file.path()).await,
     };
+    let backup = backup.kind(ErrorKind::Input)?;
     let version = (identity.is_some() || cluster.is_simulated()).then_some(backup.description.kubernetes);
     Ok(Opened { cluster, backup, version })
 }
@@ -108,7 +116,7 @@ pub async fn restore(opened: &Opened<'_>) -> Result<Result<(), Refusal>> {
     let connections = cluster.connections()?;
     let mut seen = examine(opened).await?;
     if let Ok(Seen { observed, .. }) = &seen
-        && start_machines(cluster, connections, observed).await?
+        && start_machines(cluster, connections, observed).await.kind(ErrorKind::Host)?
     {
         seen = examine(opened).await?;
     }
@@ -131,7 +139,7 @@ pub async fn restore(opened: &Opened<'_>) -> Result<Result<(), Refusal>> {
         None => restore_hosts(cluster, connections, &observed, (backup, origin), &lease).await,
     };
     lease.release().await;
-    Ok(Ok(restored?))
+    restored.kind(ErrorKind::Host).map(Ok)
 }
 
 /// The state of the hosts, and the name of the etcd to restore.
@@ -146,7 +154,7 @@ async fn examine(Opened { cluster, backup, version }: &Opened<'_>) -> Result<Res
     let mut origins = BTreeMap::new();
     let has_data = |main: &NodeName| !cluster.is_simulated() && observed.host(main).is_some_and(|host| host.etcd_data);
     for (main, _) in cluster.spec.mains().filter(|(main, _)| has_data(main)) {
-        if let Some(origin) = connections.hosts.etcd_origin(main).await.into_diagnostic()? {
+        if let Some(origin) = connections.hosts.etcd_origin(main).await.into_diagnostic().kind(ErrorKind::Host)? {
             origins.insert(main.clone(), origin);
         }
     }

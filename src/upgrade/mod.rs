@@ -10,7 +10,7 @@ pub use itinerary::{Itinerary, Leg, itinerary};
 pub use system::pending_updates;
 
 use crate::{
-    Cluster, Error, Result,
+    Cluster, Result,
     observe::{self, QuestionSet},
 };
 
@@ -20,8 +20,8 @@ use crate::{
 /// # Errors
 /// The cluster can't be observed.
 pub async fn obstacles(cluster: &Cluster, observed: &Observation, planned: &HopPlan) -> Result<Option<Obstacles>> {
-    let goal = cluster.goal()?.with_checkout(cluster.checkout(observed));
-    if !goal.is_before_hop(observed, planned) {
+    let for_checkout = cluster.planner()?.with_checkout(cluster.checkout(observed));
+    if !for_checkout.goal().is_before_hop(observed, planned) {
         return Ok(None);
     }
     let (mut observed, checked) = (observed.clone(), cluster.observe(QuestionSet::Requirements).await?);
@@ -30,8 +30,8 @@ pub async fn obstacles(cluster: &Cluster, observed: &Observation, planned: &HopP
             host.health.clone_from(&checked.health);
         }
     }
-    let planned = observe::plan(&cluster.connections()?.providers, goal, observed).await;
-    let (_, HopPlan { verdict, .. }) = planned.map_err(|cause| Error::no_plan(&cause))?;
+    let (_, HopPlan { verdict, .. }) =
+        observe::plan(&cluster.connections()?.providers, &for_checkout, observed).await?;
     verdict.warnings.iter().for_each(|warning| cluster.note(warning));
     Ok(verdict.upgrade)
 }

@@ -1,6 +1,6 @@
 //! An observation with all facts, including those that [`Observed`] has no field for.
 
-use std::{collections::BTreeMap, ops::Deref};
+use std::{collections::BTreeMap, ops::Deref, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 
@@ -78,6 +78,15 @@ fn without_conflicts<K: Ord, V: PartialEq>(mut one: BTreeMap<K, V>, other: BTree
 impl From<Observed> for Observation {
     fn from(observed: Observed) -> Self {
         Self { observed, details: Details::default() }
+    }
+}
+
+impl FromStr for Observation {
+    type Err = serde_json::Error;
+
+    /// Reads the JSON that `fmp observe` prints.
+    fn from_str(json: &str) -> Result<Self, Self::Err> {
+        serde_json::from_str(json)
     }
 }
 

@@ -47,6 +47,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
     ops::Range,
+    str::FromStr,
 };
 
 use toml::{Spanned, de::DeTable};
@@ -96,6 +97,15 @@ use crate::{
 /// caused are left out.
 pub fn parse(name: &str, text: &str, profiles: &Profiles) -> Result<Spec, Problems> {
     parse_with(name, text, profiles, &Beside::default())
+}
+
+impl FromStr for Spec {
+    type Err = Problems;
+
+    /// Reads a `cluster.toml` that names no other file. [`parse_with`] also takes manifests, a platform and a profile of one's own.
+    fn from_str(text: &str) -> Result<Self, Problems> {
+        parse("cluster.toml", text, &Profiles::shipped())
+    }
 }
 
 /// The content of other files that `cluster.toml` names. The caller reads these files. Their paths are given by
