@@ -47,12 +47,12 @@ connect() {
     done
 }
 
-# resolve CONTAINER NAME QUESTION HEX: asks the pod's DNS server. QUESTION is written for printf. HEX is the wanted address. The
-# printf of bash would split the datagram at each byte 10, so the program `printf` is used.
+# resolve CONTAINER NAME QUESTION HEX: asks the pod's DNS server. QUESTION is written for printf. HEX is the wanted address.
+# printf would split the datagram at each byte 10, and sed writes its output at once.
 resolve() {
     find_process "$1"
     server=$(sed -n 's/^nameserver //p' "/proc/$pid/root/etc/resolv.conf" | head -n 1)
-    answer=$(in_pod 'exec 3<>"/dev/udp/$1/53" && env printf "$2" >&3 && timeout 2 dd bs=4096 count=1 <&3' bash "$server" "$3" |
+    answer=$(in_pod 'exec 3<>"/dev/udp/$1/53" && printf "$2" | sed "" >&3 && timeout 2 dd bs=4096 count=1 <&3' bash "$server" "$3" |
         od -An -v -tx1 | tr -d ' \n')
     case $answer in
         *"0004$4"*) ;;

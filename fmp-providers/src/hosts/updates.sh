@@ -33,7 +33,8 @@ apt_updates() {
     fi
     suite=$(sed -n 's/^VERSION_CODENAME=//p' ./etc/os-release | tr -d '"')-security
     set -- ./var/lib/apt/lists/*_"$suite"_*Packages*
-    [ -e "$1" ] || return 0
+    # The sources may call it `stable-security`. Then only the content of a list has the release's own name.
+    [ -e "$1" ] || grep -qsx "Codename: $suite" ./var/lib/apt/lists/*Release || return 0
     # Naming the suite finds its version even if another suite has a later one, but it overrides pins. So a package also has to be
     # in a plain upgrade.
     plain=$(simulate_upgrade) || { unknown $? "$plain" && return; }

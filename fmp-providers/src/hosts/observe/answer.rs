@@ -31,6 +31,10 @@ type Files = BTreeMap<String, Fact<FileSeen>>;
 /// Why a path is unknown that appears neither in the output of `stat` nor in its errors.
 const MISSING_ANSWER: &str = "the host's answer does not contain it";
 
+/// Paths that exist on no host, one for each kind of error that a missing file can give. `probe.sh` asks for them too, because the
+/// wording of errors depends on the program and the language.
+const NEVER_THERE: [&str; 2] = ["/proc/self/missing", "/dev/null/missing"];
+
 /// Reads the answer of a probe. `asked_ms` lasts from the question to the answer, in milliseconds of this computer's clock.
 ///
 /// # Errors
@@ -138,7 +142,8 @@ fn files(
     paths: &Paths,
     redaction: &Redaction<'_>,
 ) -> Result<Files, UnreadableAnswer> {
-    let stats: BTreeMap<_, _> = sections.parsed("stat", stat_line)?.into_iter().collect();
+    let mut stats: BTreeMap<_, _> = sections.parsed("stat", stat_line)?.into_iter().collect();
+    let words_for_missing = NEVER_THERE.map(|path| stats.remove(path)?.err());
     let mut digests: BTreeMap<_, _> = sections.parsed("sha256", sum_line)?.into_iter().collect();
     digests.extend(sections.parsed("programs", cached_line)?);
     let texts: BTreeMap<_, _> = sections.parsed("text", text_line)?.into_iter().collect();
@@ -151,7 +156,7 @@ fn files(
             Fact::Unknown(format!("it is a {}, not a regular file", seen.kind))
         }
         (Some(Ok(seen)), None) => Fact::Known(file(seen, digests.get(path).copied(), texts.get(path).cloned())),
-        (Some(Err("No such file or directory" | "Not a directory")), _) => Fact::Absent,
+        (Some(Err(why)), _) if words_for_missing.contains(&Some(*why)) => Fact::Absent,
         (Some(Err(why)), _) => Fact::Unknown((*why).to_owned()),
         (None, _) => Fact::Unknown(MISSING_ANSWER.to_owned()),
     };

@@ -156,7 +156,11 @@ fn clock_sync(named: &FactLines<'_>, units: &Units<'_>) -> ClockSync {
             Some(_) | None => ClockSync::Unknown,
         };
     }
-    if runs(&["ntpd.service"]) { ClockSync::Unknown } else { ClockSync::Unsynchronised }
+    if runs(&["ntp.service", "ntpd.service", "ntpsec.service"]) {
+        ClockSync::Unknown
+    } else {
+        ClockSync::Unsynchronised
+    }
 }
 
 /// Returns the modules in `asked` that are loaded, installed or built into the kernel. A file system that the kernel supports counts as a

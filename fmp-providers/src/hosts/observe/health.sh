@@ -7,11 +7,11 @@ ask_metrics() {
     timeout 5 bash -c 'exec 3<>"/dev/tcp/$1/$2" && printf "GET /metrics HTTP/1.0\r\n\r\n" >&3 && cat <&3' bash "$1" "$2" 2>/dev/null
 }
 
-# ask_name ADDRESS PORT QUESTION: sends a DNS question, written for printf. The printf of bash would split the datagram at each
-# byte 10, which is also the length of a name with ten letters, so the program `printf` is used.
+# ask_name ADDRESS PORT QUESTION: sends a DNS question, written for printf. printf would split the datagram at each byte 10, which
+# is also the length of a name with ten letters. sed writes its output at once. The dd of uutils does not.
 ask_name() {
     timeout 5 bash -c 'exec 3<>"/dev/udp/$1/$2" || exit 9
-        env printf "$3" >&3 2>/dev/null && timeout 2 dd bs=4096 count=1 <&3 2>/dev/null | od -An -v -tx1' bash "$1" "$2" "$3" 2>&1
+        printf "$3" | sed "" >&3 2>/dev/null && timeout 2 dd bs=4096 count=1 <&3 2>/dev/null | od -An -v -tx1' bash "$1" "$2" "$3" 2>&1
 }
 
 # ask_entrance HOST:PORT: prints whether a connection can be opened there.

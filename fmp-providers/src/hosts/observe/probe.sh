@@ -70,7 +70,8 @@ section stat
 stats=
 # shellcheck disable=SC2086
 set -- $files $programs $certificates $keys $secrets
-[ $# -eq 0 ] || stats=$(stat --printf '%n\t%d %i %s %.9Y %.9Z\t%a\t%u:%g\t%F\n' -- "$@" 2>&1)
+# The last two paths exist on no host. Their errors show how this `stat` says that a file is missing.
+[ $# -eq 0 ] || stats=$(stat --printf '%n\t%d %i %s %.9Y %.9Z\t%a\t%u:%g\t%F\n' -- "$@" /proc/self/missing /dev/null/missing 2>&1)
 printf '%s\n' "$stats"
 
 section sha256
@@ -157,7 +158,8 @@ done
 section units
 # These services matter only if they are installed, and systemd takes a long time to answer that a unit does not exist.
 services=
-for service in chrony.service chronyd.service firewalld.service ntpd.service systemd-timesyncd.service ufw.service; do
+for service in chrony.service chronyd.service firewalld.service ntp.service ntpd.service ntpsec.service \
+    systemd-timesyncd.service ufw.service; do
     for folder in ./etc/systemd/system ./run/systemd/system ./run/systemd/generator.late ./usr/local/lib/systemd/system \
         ./usr/lib/systemd/system ./lib/systemd/system; do
         [ ! -e "$folder/$service" ] || { services=$services$nl$service && break; }

@@ -3,6 +3,7 @@
 mod credentials;
 mod cut_files;
 mod names;
+mod systems;
 
 use std::{collections::BTreeMap, sync::Arc};
 

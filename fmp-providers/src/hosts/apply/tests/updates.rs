@@ -116,6 +116,16 @@ async fn the_package_manager_is_asked_again_only_after_a_change() {
 }
 
 #[tokio::test]
+async fn updates_are_found_if_the_sources_call_the_suite_stable_security() {
+    let lab = lab().await;
+    let rename = r#"cd "$FMP_ROOT" && mv repository/dists/bookworm-security repository/dists/stable-security &&
+        sed -i 's/^Suite: .*/Suite: stable-security/' repository/dists/stable-security/Release &&
+        sed -i 's/bookworm-security/stable-security/' etc/apt/sources.list.d/* && apt-get update"#;
+    sh(&lab, rename, &[]).await;
+    assert_eq!(pending(&lab).await, r#"false {"safe": "2"}"#);
+}
+
+#[tokio::test]
 async fn a_pinned_package_has_no_update() {
     let lab = lab().await;
     lab.write_file("/etc/apt/preferences", "Package: safe\nPin: version 1\nPin-Priority: 900\n");

@@ -143,7 +143,10 @@ fn loopback(port: u16) -> SocketAddrV4 {
 /// Returns what a host reports about the DNS server at this port.
 async fn name_answer_of_port(port: u16) -> Fact<NameAnswer> {
     let name = NameQuestion { server: loopback(port), name: NAME.to_owned(), address: ADDRESS };
-    let seen = observe_health(&Lab::new(), HealthQuestion { name: Some(name), ..HealthQuestion::default() }).await;
+    let lab = Lab::new();
+    // The printf of uutils writes each line separately, like that of bash.
+    lab.add_program("printf", "exec bash -c 'printf \"$@\"' bash \"$@\"");
+    let seen = observe_health(&lab, HealthQuestion { name: Some(name), ..HealthQuestion::default() }).await;
     assert_eq!(seen.etcd_fsync, Fact::Absent, "it was not asked for");
     seen.name
 }
