@@ -14,7 +14,7 @@
 //!
 //! The command `fmp apply` is [`apply::prepare()`], which makes all its safety checks.
 //!
-//! Two functions need no files. [`plan`] makes a plan from a specification, a bundle lock and an observation, without any I/O.
+//! Two entries need no files. [`Planner`] makes the plan and the verdict of `fmp plan`, without any I/O.
 //! [`apply()`] brings a cluster into sync with the providers in [`providers`] or with your own.
 
 #[macro_use]
@@ -31,6 +31,7 @@ mod destroy;
 pub mod doctor;
 mod error;
 pub mod history;
+pub mod import;
 pub mod init;
 pub mod observe;
 pub mod picture;
@@ -54,6 +55,7 @@ pub use self::{
     doctor::doctor,
     error::{Error, ErrorKind, Result},
     history::history,
+    import::import,
     init::init,
     rehearse::rehearse,
     restore::restore,
@@ -79,7 +81,7 @@ use fmp_core::{
 use fmp_plan::{Plan, upgrade::Goal};
 
 /// Makes the plan that brings a cluster from the observed state to the state in its specification. For an
-/// [upgrade](fmp_core::upgrade) across several versions, it is the plan for the next hop. [`Goal`] also uses the details of an observation,
+/// [upgrade](fmp_core::upgrade) across several versions, it is the plan for the next hop. [`Planner`] also uses the details of an observation,
 /// and returns the [verdict](fmp_plan::verdict) on the plan.
 ///
 /// # Errors

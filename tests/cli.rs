@@ -10,6 +10,8 @@ mod applied;
 mod backup;
 #[path = "cli/first_lines.rs"]
 mod first_lines;
+#[path = "cli/import.rs"]
+mod import;
 #[path = "cli/objects.rs"]
 mod objects;
 #[path = "cli/picture.rs"]

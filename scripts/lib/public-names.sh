@@ -9,4 +9,4 @@ PATH=$PATH:$tools/bin
 
 command -v cargo-semver-checks >/dev/null || cargo install --locked --debug --root "$tools" cargo-semver-checks
 # `fmp` exports the other crates whole, and the tool does not follow such exports. So it compares each crate.
-cargo semver-checks --workspace --baseline-rev "$release" --release-type minor --default-features
+cargo semver-checks --workspace --baseline-rev "$release" --release-type minor --all-features

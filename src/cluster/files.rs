@@ -139,7 +139,7 @@ impl Files {
     }
 
     /// Returns the name and the text of `cluster.toml`, and the profiles that it can choose from.
-    fn read_cluster_file(&self) -> miette::Result<(String, String, Profiles)> {
+    pub(crate) fn read_cluster_file(&self) -> miette::Result<(String, String, Profiles)> {
         let name = self.file.display().to_string();
         let text = read(&self.file).wrap_err_with(|| {
             let advice = "; write a new one with `fmp init`, or name another file with `--file`";

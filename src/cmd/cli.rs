@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use fmp_core::{KubeVersion, NodeName};
 
-use super::{accept::AcceptArgs, graph::GraphArgs, platform::PlatformCommand};
+use super::{accept::AcceptArgs, graph::GraphArgs, machines::MachinesCommand, platform::PlatformCommand};
 
 /// Deploys highly available Kubernetes clusters and keeps them as cluster.toml describes them.
 #[derive(Debug, Parser)]
@@ -75,6 +75,9 @@ pub(crate) enum Command {
     Rehearse(RehearseArgs),
     /// Cause a fault in a simulated cluster (`kind = "sim"`)
     Fault(FaultArgs),
+    /// Import machines that another tool lists
+    #[command(subcommand)]
+    Machines(MachinesCommand),
     /// Build, verify or list the bundle: the programs and images that FMP installs
     #[command(subcommand)]
     Bundle(BundleCommand),

@@ -12,7 +12,9 @@ mod exit;
 mod fault;
 mod graph;
 mod history;
+mod import;
 mod init;
+mod machines;
 pub(crate) mod output;
 mod plan;
 mod platform;
@@ -74,6 +76,7 @@ pub(crate) async fn run(cli: Cli) -> miette::Result<Exit> {
         Command::Completion(args) => Ok(shell::completion(&args)),
         Command::Version => Ok(shell::version()),
         Command::Man(args) => shell::man(&args),
+        Command::Machines(command) => machines::run(&files, &command),
         Command::Platform(command) => platform::run(command),
         Command::Bundle(command) => bundle::run(&files, command),
     }

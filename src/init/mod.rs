@@ -124,6 +124,12 @@ fn can_enforce_policies(files: &Files, environment: Environment, lock: Option<&L
     }
 }
 
+/// The tables of the seven example nodes in a first file for machines that exist.
+pub(crate) fn example_nodes() -> &'static str {
+    let start = |text: &str| SSH.find(text).unwrap_or(SSH.len());
+    &SSH[start("[nodes.")..start("\n# Only needed")]
+}
+
 /// Turns the optional tables at the end of a file into comments. Their values would be wrong for every real machine.
 fn with_examples_as_comments(text: &str) -> String {
     let (needed, examples) = text.split_at(text.find("[nodes.work-4.ssh]").unwrap_or(text.len()));
