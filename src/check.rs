@@ -41,8 +41,9 @@ impl Checked {
 /// # Errors
 /// The cluster can't be observed.
 pub async fn check(cluster: &Cluster) -> Result<Checked> {
+    let mut result = Checked { findings: check_hypervisors(cluster).await?, ..Checked::default() };
     let observed = cluster.observe(QuestionSet::Requirements).await?;
-    let mut result = Checked { findings: fmp_core::check::all(&cluster.spec, &observed), ..Checked::default() };
+    result.findings.extend(fmp_core::check::all(&cluster.spec, &observed));
     result.findings.extend(crate::platform::missing_images(cluster));
     result.findings.extend(try_out(&cluster.spec, &observed, &cluster.connections()?.providers).await);
     // Nodes that leave the cluster need not meet any requirement.
@@ -54,4 +55,26 @@ pub async fn check(cluster: &Cluster) -> Result<Checked> {
         }
     }
     Ok(result)
+}
+
+/// Tries the hypervisors, and checks that they can create the machines which do not exist yet.
+async fn check_hypervisors(cluster: &Cluster) -> Result<Vec<Finding>> {
+    let Some(machines) = &cluster.connections()?.virtual_machines else { return Ok(Vec::new()) };
+    let mut requests = BTreeMap::new();
+    let mut unreadable = None;
+    for (name, node) in &cluster.spec.nodes {
+        match cluster.spec.machine_request(node) {
+            Ok(request) => _ = requests.insert(name.clone(), request),
+            Err(why) => unreadable = Some(why),
+        }
+    }
+    let mut findings = machines.check(&requests).await;
+    findings.extend(unreadable.map(|message| Finding {
+        subject: "cluster".to_owned(),
+        check: "machine".to_owned(),
+        severity: Severity::Error,
+        message,
+        fix: "correct `authorized-keys` under [environment.vm]".to_owned(),
+    }));
+    Ok(findings)
 }

@@ -1,5 +1,7 @@
 //! Removes everything that FMP installed on the hosts.
 
+mod hypervisors;
+
 use std::collections::BTreeSet;
 
 use fmp_core::{
@@ -14,7 +16,8 @@ use miette::{IntoDiagnostic as _, miette};
 use crate::{Cluster, ErrorKind, Files, Message, Result, apply::lease_of, error::WithKind as _, observe::QuestionSet};
 
 /// Destroys the cluster with the name `name`, and all its data. Deletes local machines; from other hosts it removes everything that
-/// the host's ledger lists. Takes [`Files`], because local machines can be deleted without a bundle.
+/// the host's ledger lists. A virtual machine on a hypervisor is deleted only with the consent `delete-machine NODE`.
+/// Takes [`Files`], because local machines can be deleted without a bundle.
 ///
 /// # Errors
 /// `cluster.toml` has another name, or a host could not be cleaned. `listener` gets a note for each such host.
@@ -32,7 +35,15 @@ pub async fn destroy(
     }
     match spec.environment {
         Environment::Local => delete_machines(&spec, &listener).await.kind(ErrorKind::Host)?,
-        Environment::Ssh => clean_hosts(&Cluster::open_machines(files)?.on_message(listener)).await?,
+        Environment::Ssh => {
+            let cluster = Cluster::open_machines(files)?.on_message(listener);
+            let observed = cluster.observe(QuestionSet::Plan).await?;
+            if spec.hypervisors.is_some() {
+                hypervisors::destroy(&cluster, &observed).await?;
+            } else {
+                clean_hosts(&cluster, &observed, &BTreeSet::new()).await?;
+            }
+        }
         Environment::Sim => {
             let path = state_file(&files.file);
             SimWorld::new(path.clone(), &spec).forget().await.into_diagnostic()?;
@@ -83,10 +94,10 @@ fn cluster_ids<'o>(spec: &Spec, observed: &'o Observed) -> BTreeSet<&'o String> 
     if mains.is_empty() { spec.nodes.keys().chain(spec.retired.keys()).filter_map(named).collect() } else { mains }
 }
 
-async fn clean_hosts(cluster: &Cluster) -> Result<()> {
+/// Cleans the hosts of all nodes but those in `skipped`.
+async fn clean_hosts(cluster: &Cluster, observed: &Observed, skipped: &BTreeSet<&NodeName>) -> Result<()> {
     let connections = cluster.connections()?;
-    let observed = cluster.observe(QuestionSet::Plan).await?;
-    let ids = cluster_ids(&cluster.spec, &observed);
+    let ids = cluster_ids(&cluster.spec, observed);
     let [id] = ids.iter().copied().collect::<Vec<_>>()[..] else {
         return Err(miette!(
             help = "remove hosts of another cluster from this cluster.toml, and clean them with the cluster.toml of their own \
@@ -96,13 +107,13 @@ async fn clean_hosts(cluster: &Cluster) -> Result<()> {
         ))
         .kind(ErrorKind::Refused);
     };
-    let lease = lease_of(cluster, &observed).await?;
+    let lease = lease_of(cluster, observed).await?;
     let cx = Context { epoch: lease.record().epoch, ..Context::default() };
     let mut left = 0;
     // Work nodes come first, so that the API still answers while the work nodes are stopped.
     let leaving = cluster.spec.retired.iter();
     let others = [Role::Work, Role::Images, Role::Main].into_iter().flat_map(|role| cluster.spec.of_role(role));
-    for (node, table) in leaving.chain(others) {
+    for (node, table) in leaving.chain(others).filter(|(node, _)| !skipped.contains(node)) {
         let host = observed.host(node).filter(|host| host.cluster_id.known() == Some(id));
         if let Some(why) = host.and_then(|host| why_not_ours(&cluster.spec, node, table, host)) {
             left += 1;

@@ -29,20 +29,26 @@ pub mod check;
 mod cluster;
 mod destroy;
 pub mod doctor;
+pub mod environment;
 mod error;
 pub mod history;
 pub mod import;
 pub mod init;
+pub mod machines;
 pub mod observe;
 pub mod picture;
+#[doc(hidden)]
+pub mod pipeline;
 pub mod plans;
 pub mod platform;
 mod redact;
 pub mod rehearse;
 mod replace;
 pub mod restore;
+pub mod review;
 pub mod status;
 pub mod upgrade;
+mod validate;
 
 pub use self::{
     accept::accept,
@@ -60,6 +66,7 @@ pub use self::{
     rehearse::rehearse,
     restore::restore,
     status::status,
+    validate::validate,
 };
 pub use fmp_bundle as bundle;
 pub use fmp_core as core;

@@ -33,11 +33,11 @@ pub async fn rehearse(cluster: &Cluster, seeds: Range<u64>) -> Result<Rehearsal>
     let observed = cluster.observe(QuestionSet::Workloads).await?;
     let case = Case::new(cluster.spec.clone(), Arc::new(cluster.lock.clone())).into_diagnostic()?;
     let case = Arc::new(case.keeping(cluster.unread_files()?.clone()).with_checkout(cluster.checkout(&observed)));
-    let plan = case.plan(&observed).map_err(|cause| Error::no_plan(&cause))?;
+    let plan = case.plan_in_detail(&observed).map_err(|cause| Error::no_plan(&cause))?;
     if plan.standing() != Standing::Steps {
         return Ok(Rehearsal { plan, report: None });
     }
-    let world = case.mirror(&observed, Pace::Measured).into_diagnostic()?;
+    let world = case.mirror_in_detail(&observed, Pace::Measured).into_diagnostic()?;
     check_copy(&plan, &case, &world)?;
     let mut report = rehearse_in_parallel(&case, &world, &seeds)?;
     if let Some(why) = reason_for_unknown_pods(&observed) {

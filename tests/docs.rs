@@ -10,7 +10,8 @@ use fmp::planner::doctor::Kind;
 const PAGE: &str = include_str!("../docs/DOCTOR.md");
 
 /// The files with tests of the doctor's problems.
-const TESTS: [&str; 9] = [
+const TESTS: [&str; 10] = [
+    "fmp-plan/sim/src/scenario/hypervisors/tests.rs",
     "fmp-plan/src/doctor/tests.rs",
     "fmp-plan/src/doctor/tests/backup.rs",
     "fmp-plan/src/doctor/tests/health.rs",

@@ -11,7 +11,8 @@ use fmp_core::{
     Digest, NodeName,
     os::Manager,
     resource::{
-        CertificateRequest, Filesystem, Holding, KeyNumber, NodeObject, PackageFile, Uuid, VirtualMachine,
+        CertificateRequest, Filesystem, Holding, KeyNumber, MachineRequest, NodeObject, PackageFile, Uuid,
+        VirtualMachine,
         lvm::{LogicalVolume, LvmId},
     },
     role::paths::unit::ETCD,
@@ -327,6 +328,11 @@ pub enum Action {
     AwaitRollout {
         /// `Kind/namespace/name`.
         key: String,
+    },
+    /// A hypervisor creates a virtual machine and boots it, or finishes the one that an earlier run began. No disk is replaced.
+    ProvisionMachine {
+        /// The machine.
+        request: Box<MachineRequest>,
     },
 }
 

@@ -151,6 +151,7 @@ fn plan_with_release(inputs: Inputs<'_>, unread: &Unread, release: &Release) -> 
             .into_iter()
             .chain(diff::note_about_earlier_values(spec, observed))
             .chain(note_about_policies(spec, observed))
+            .chain(diff::notes_about_machines(spec, observed, &release.machines))
             .collect(),
         consents: foreign.adopted.into_iter().collect(),
         budgets: budgets(spec),

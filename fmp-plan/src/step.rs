@@ -111,7 +111,9 @@ impl Subject {
     /// The subject of an action. `node` is the node that the action belongs to, if any.
     pub(crate) fn of(node: Option<&NodeName>, action: &Action) -> Self {
         match (action, node) {
-            (Action::CreateMachine { .. } | Action::StartMachine, Some(node)) => Self::Machine(node.clone()),
+            (Action::CreateMachine { .. } | Action::ProvisionMachine { .. } | Action::StartMachine, Some(node)) => {
+                Self::Machine(node.clone())
+            }
             // A Node object is changed through the API, not on the host that it describes.
             (action, _) if action.api_node().is_some() => Self::Cluster,
             (Action::ApplyObject { .. } | Action::DeleteObject { .. }, _) | (_, None) => Self::Cluster,

@@ -131,6 +131,8 @@ impl<'a, 'o> Driver<'a, 'o> {
             // With the lease, the run replaces a plan that is out of date.
             let is_approved = self.options.approval == Approval::EveryPlan || self.lease.is_some();
             let may_run = is_first || is_approved && plan.standing() == Standing::Steps;
+            let reviewed = self.options.reviewed.as_ref().filter(|_| may_run);
+            let unreviewed = reviewed.map(|reviewed| reviewed.excess([&plan])).unwrap_or_default();
             let refusal = match verdict.upgrade.filter(|obstacles| may_run && obstacles.stop_this_plan) {
                 _ if may_run && !verdict.unfit.is_empty() => ApplyError::Unfit(verdict.unfit),
                 Some(_) if checks_left > 1 && !is_first => {
@@ -138,6 +140,7 @@ impl<'a, 'o> Driver<'a, 'o> {
                     continue;
                 }
                 Some(obstacles) => ApplyError::Upgrade(obstacles),
+                None if !unreviewed.is_empty() => ApplyError::Unreviewed(unreviewed),
                 None => {
                     if is_first {
                         try_out_new_hosts(self.target.spec, self.providers, &observed, &plan).await?;

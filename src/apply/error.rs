@@ -23,6 +23,9 @@ pub enum ApplyError {
     /// The next plan would begin an upgrade, or one of its hops, that would stop half-way.
     #[error("{0}")]
     Upgrade(Obstacles),
+    /// The next plan would make these changes, which were not reviewed.
+    #[error("the next plan needs more than what was reviewed:\n  {}", .0.join("\n  "))]
+    Unreviewed(Vec<String>),
     /// No provider can store a lease on this main.
     #[error("no provider can store the lease on {0}: one has to return it from `Provider::lease`")]
     NoLease(NodeName),
@@ -45,7 +48,7 @@ impl ApplyError {
     pub const fn kind(&self) -> ErrorKind {
         match self {
             Self::Questions(cause) | Self::Plan(cause) => ErrorKind::of(cause),
-            Self::Unfit(_) | Self::Upgrade(_) => ErrorKind::Refused,
+            Self::Unfit(_) | Self::Upgrade(_) | Self::Unreviewed(_) => ErrorKind::Refused,
             Self::Refused(Refused::NoMajority { .. }) => ErrorKind::Unreachable,
             Self::Refused(Refused::Held(_) | Refused::Overtaken(_)) | Self::Unfenced(_) => ErrorKind::Busy,
             Self::Rejected(DriveError::Plan(_)) => ErrorKind::Input,

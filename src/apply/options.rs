@@ -12,7 +12,7 @@ use fmp_plan::Plan;
 use fmp_providers::driver;
 use tokio::sync::mpsc;
 
-use crate::Cluster;
+use crate::{Cluster, review::Reviewed};
 
 /// Something that happened during [`apply`](super::apply()).
 #[derive(Debug)]
@@ -60,6 +60,8 @@ pub struct Options<'a> {
     pub events: Box<dyn FnMut(&Event<'_>) + Send + 'a>,
     /// The cluster whose checkout is compared before each plan, and that gets the warnings.
     pub(super) cluster: Option<&'a Cluster>,
+    /// What was reviewed. The run ends before a plan that does more.
+    pub(super) reviewed: Option<Reviewed>,
 }
 
 impl<'a> Options<'a> {
@@ -77,6 +79,7 @@ impl<'a> Options<'a> {
             waits_for_api: true,
             events: Box::new(events),
             cluster: None,
+            reviewed: None,
         }
     }
 

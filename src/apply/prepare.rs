@@ -7,7 +7,7 @@ use fmp_exec::run::earlier::still_running;
 use fmp_plan::{Plan, Standing, lint, upgrade::HopPlan};
 
 use super::{ApplyError, Approval, Event, Options, Report, RunEnd, record, saved::plan_to_carry_out};
-use crate::{Cluster, Connections, ErrorKind, Result, observe::QuestionSet, upgrade::Obstacles};
+use crate::{Cluster, Connections, ErrorKind, Result, observe::QuestionSet, review::Reviewed, upgrade::Obstacles};
 
 /// Why a plan is not carried out. Nothing was changed.
 #[derive(Debug)]
@@ -21,6 +21,8 @@ pub enum Refusal {
     OutOfDate(Vec<String>),
     /// The plan begins an upgrade that would stop half-way.
     Upgrade(Obstacles),
+    /// The cluster needs more than what was reviewed. These lines are the difference.
+    Unreviewed(Vec<String>),
 }
 
 impl Refusal {
@@ -36,6 +38,11 @@ impl fmt::Display for Refusal {
         let (headline, reasons) = match self {
             Self::Unfit(findings) => return ApplyError::Unfit(findings.clone()).fmt(f),
             Self::Upgrade(obstacles) => return write!(f, "{obstacles}\nnothing was changed"),
+            Self::Unreviewed(difference) => {
+                writeln!(f, "the cluster needs more than what was reviewed: nothing was changed")?;
+                difference.iter().try_for_each(|line| writeln!(f, "  {line}"))?;
+                return write!(f, "`fmp plan` shows the whole plan; review it again");
+            }
             Self::Invalid(rules) => {
                 ("this plan is invalid and can't be carried out; it was edited, or not made by fmp:", rules)
             }
@@ -65,6 +72,7 @@ pub struct Prepared<'a> {
     unread: Unread,
     /// Whether the run must end after this plan, because the plan was saved or the next one may begin a blocked upgrade.
     only_this_plan: bool,
+    reviewed: Option<Reviewed>,
 }
 
 /// Observes the cluster, and makes a plan or checks the `saved` one. Changes nothing.
@@ -95,7 +103,7 @@ pub async fn prepare(cluster: &Cluster, saved: Option<Plan>) -> Result<Result<Pr
         return Ok(Err(Refusal::Upgrade(obstacles)));
     }
     let (connections, unread) = (cluster.connections()?, cluster.unread_files()?.clone());
-    Ok(Ok(Prepared { cluster, connections, observed, planned, unread, only_this_plan }))
+    Ok(Ok(Prepared { cluster, connections, observed, planned, unread, only_this_plan, reviewed: None }))
 }
 
 impl Prepared<'_> {
@@ -114,13 +122,23 @@ impl Prepared<'_> {
         &self.observed
     }
 
+    /// Limits the run to what was reviewed. It then ends with [`ApplyError::Unreviewed`] before a later plan that does more.
+    ///
+    /// # Errors
+    /// The inner error says that the first plan does more. The outer one says that no plan can be made for the comparison.
+    pub fn within(self, reviewed: &Reviewed) -> Result<Result<Self, Refusal>> {
+        let admitted = reviewed.admit(self.cluster, &self.observed, &self.planned)?;
+        Ok(admitted.map(|reviewed| Self { reviewed: Some(reviewed), ..self }).map_err(Refusal::Unreviewed))
+    }
+
     /// Carries out the plan, and the following plans as far as `options.approval` allows. Then records in the cluster which
     /// `cluster.toml` was applied. The options `first`, `unread` and `newer_files` are replaced by those of the cluster.
     ///
     /// # Errors
     /// Fails like [`apply`](super::apply()).
     pub async fn carry_out(self, options: Options<'_>) -> Result<Report, ApplyError> {
-        let Self { cluster, connections, observed, planned: HopPlan { plan, .. }, unread, only_this_plan } = self;
+        let Self { cluster, connections, observed, planned: HopPlan { plan, .. }, unread, only_this_plan, reviewed } =
+            self;
         if plan.standing() == Standing::InSync {
             record::in_sync(cluster, observed.observed).await;
             return Ok(Report { end: RunEnd::Planned(Standing::InSync), plan, last: None });
@@ -142,6 +160,7 @@ impl Prepared<'_> {
                 events(event);
             }),
             cluster: Some(cluster),
+            reviewed,
             ..options
         };
         let report = super::apply(&cluster.spec, &cluster.lock, &connections.providers, options).await?;

@@ -4,7 +4,7 @@
 //! planner decides what follows from the answer.
 
 use std::{
-    path::Path,
+    path::{Path, PathBuf},
     process::{Command, Stdio},
 };
 
@@ -14,10 +14,11 @@ use fmp_core::{
     paths::APPLIED,
 };
 use fmp_plan::{Standing, verdict::Checkout};
+use miette::miette;
 
 use super::Cluster;
 
-/// How many of the newest commits are searched for the changes of a branch that was squashed or rebased.
+/// How many of the newest commits are searched for the changes of a branch that was squashed or rebased, and for reviews.
 const SEARCHED_COMMITS: usize = 100;
 
 impl Cluster {
@@ -44,6 +45,22 @@ impl Cluster {
         }
         let missing = |commit: &String| !is_ancestor(self.folder(), commit, "HEAD");
         AppliedFile::commits(observed).into_iter().find(missing).into_iter().chain([own]).collect()
+    }
+
+    /// The commits of this branch whose changes the cluster may lack, the newest first. `None` if a later commit was applied.
+    pub(crate) fn unapplied_commits(&self, observed: &Observed) -> Option<Vec<String>> {
+        let (folder, mut applied) = (self.folder(), AppliedFile::commits(observed));
+        applied.retain(|commit| commit.bytes().all(|byte| byte.is_ascii_hexdigit()));
+        if applied.iter().any(|commit| is_ancestor(folder, "HEAD", commit) && !is_ancestor(folder, commit, "HEAD")) {
+            return None;
+        }
+        let since = applied.iter().rfind(|commit| is_ancestor(folder, commit, "HEAD"));
+        let limit = format!("--max-count={SEARCHED_COMMITS}");
+        let listed =
+            since.and_then(|since| git(folder, &["rev-list", "--first-parent", &limit, &format!("{since}..HEAD")]));
+        let listed =
+            listed.filter(|listed| !listed.is_empty()).or_else(|| git(folder, &["rev-parse", "--verify", "HEAD"]));
+        Some(listed.unwrap_or_default().lines().map(str::to_owned).collect())
     }
 
     /// Whether a recorded commit is missing in the history of this checkout, so that other clones of it would count as old.
@@ -103,8 +120,22 @@ fn is_ancestor(folder: &Path, earlier: &str, later: &str) -> bool {
 }
 
 /// What git prints. `None` if it fails or is not installed.
-fn git(folder: &Path, args: &[&str]) -> Option<String> {
-    let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
-    let output = Command::new("git").current_dir(folder).args(args).stdin(Stdio::null()).output().ok()?;
+pub(crate) fn git(folder: &Path, args: &[&str]) -> Option<String> {
+    let output = git_in(folder).args(args).output().ok()?;
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}
+
+/// A command for git in `folder`.
+pub(crate) fn git_in(folder: &Path) -> Command {
+    let mut git = Command::new("git");
+    git.current_dir(if folder.as_os_str().is_empty() { Path::new(".") } else { folder }).stdin(Stdio::null());
+    git
+}
+
+/// The root of the work tree that has `folder`, and the path of `folder` below it.
+pub(crate) fn place_in_repository(folder: &Path) -> miette::Result<(PathBuf, PathBuf)> {
+    let ask = |what| git(folder, &["rev-parse", what]).map(PathBuf::from);
+    let help = "`git status` says why; `git init` makes a repository";
+    let missing = || miette!(help = help, "the cluster's files are not in a git repository");
+    ask("--show-toplevel").zip(ask("--show-prefix")).ok_or_else(missing)
 }

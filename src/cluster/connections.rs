@@ -4,12 +4,15 @@ use std::{collections::BTreeMap, fmt, sync::Arc};
 
 use fmp_core::{
     NodeName,
-    spec::{Environment, MachineKind, Node, Role, SettingsVersion, Spec},
+    spec::{Environment, MachineKind, Node, Role, Spec},
 };
 use fmp_exec::Provider;
 use fmp_plan::step::Subject;
 use fmp_providers::{
-    environment::{Local, LocalLink, MachineProvider},
+    environment::{
+        Local, LocalLink, MachineProvider, Redfish,
+        hypervisor::{MachineLink, SshGuests, VirtualMachines},
+    },
     hosts::{HostProvider, HostSettings, Managed, Pace, Packing},
     simulated::{SimWorld, state_file},
     transport::{Input, SshClient, Transport},
@@ -31,6 +34,10 @@ pub struct Connections {
     pub world: Option<Arc<SimWorld>>,
     /// All providers of the cluster.
     pub providers: Vec<Arc<dyn Provider>>,
+    /// What switches and deletes the machines. Existing hosts without a BMC have nothing.
+    pub(crate) environment: Option<Arc<dyn fmp_exec::Environment>>,
+    /// The machines on hypervisors.
+    pub(crate) virtual_machines: Option<Arc<VirtualMachines>>,
 }
 
 impl Connections {
@@ -57,6 +64,7 @@ struct Linker<'s> {
     spec: &'s Spec,
     /// The machines of a local cluster.
     machines: Option<Arc<Local>>,
+    virtual_machines: Option<Arc<VirtualMachines>>,
     /// Asks for passwords, once for all hosts.
     client: SshClient,
 }
@@ -66,12 +74,12 @@ impl Linker<'_> {
         if let Some(machines) = &self.machines {
             return Ok(Arc::new(LocalLink::new(machines.clone(), name.clone())));
         }
-        // The first release did not read `~/.ssh/config`. Clusters with its settings still connect in the same way.
-        let ssh = if self.spec.settings >= SettingsVersion::V2 {
-            self.client.connect(&node.ssh, &node.ssh_options)
-        } else {
-            self.client.connect_without_config(&node.ssh, &node.ssh_options)
-        };
+        // A `host-key` in `cluster.toml` wins, and works while the hypervisor is silent.
+        if let (Some(machines), None) = (&self.virtual_machines, &node.ssh.host_key) {
+            let guests = Arc::new(SshGuests::new(self.spec, self.client.clone()));
+            return Ok(Arc::new(MachineLink::new(machines.clone(), guests, name.clone())));
+        }
+        let ssh = self.client.connect_with_settings(self.spec.settings, &node.ssh, &node.ssh_options);
         Ok(Arc::new(ssh.into_diagnostic().wrap_err_with(|| format!("node {name}"))?))
     }
 
@@ -88,7 +96,10 @@ impl Cluster {
             Environment::Sim => return Ok(self.connect_to_simulation()),
         };
         let client = if self.prompts { SshClient::new() } else { SshClient::silent() };
-        let linker = Linker { spec: &self.spec, machines: machines.clone(), client };
+        let virtual_machines = self.virtual_machines(&client)?;
+        let is_emulated = self.spec.hypervisors.as_ref().is_some_and(|hypervisors| hypervisors.vm.is_emulated);
+        let linker =
+            Linker { spec: &self.spec, machines: machines.clone(), virtual_machines: virtual_machines.clone(), client };
         // Nodes that leave the cluster are included until they have left.
         let links = linker.links(self.spec.everyone())?;
         // Leases have their own connections, also to jump hosts, so that large uploads can't delay their renewal.
@@ -98,10 +109,7 @@ impl Cluster {
             let transport = links[name].clone();
             // A main that leaves the cluster no longer answers questions about the whole cluster.
             let main = self.spec.has_role(name.as_str(), Role::Main);
-            let pace = match node.machine {
-                MachineKind::Container => Pace::Own,
-                MachineKind::Vm => Pace::Emulated,
-            };
+            let pace = if is_emulated || node.machine == MachineKind::Vm { Pace::Emulated } else { Pace::Own };
             (name.clone(), Managed { transport, address: node.address, main, pace })
         };
         let mut settings = HostSettings::default();
@@ -119,17 +127,42 @@ impl Cluster {
         settings.adopted = links.keys().filter(|name| self.spec.is_adopted(name)).cloned().collect();
         let managed = self.spec.everyone().map(managed).collect();
         let hosts = Arc::new(HostProvider::with_settings(managed, self.store.clone(), settings));
-        let mut providers: Vec<Arc<dyn Provider>> = Vec::new();
-        if let Some(machines) = &machines {
-            providers.push(Arc::new(MachineProvider::new(machines.clone())));
-        }
-        providers.push(hosts.clone());
-        Ok(Connections { links, hosts, world: None, providers })
+        let environment =
+            machines.map(|machines| machines as _).or(virtual_machines.clone().map(|machines| machines as _));
+        let environment = environment.or_else(|| self.servers()).or_else(|| self.own.environment.clone());
+        let providers = self.providers(environment.as_ref(), hosts.clone());
+        Ok(Connections { links, hosts, world: None, providers, environment, virtual_machines })
+    }
+
+    /// The provider for machines, if there is an environment, and those for all else.
+    fn providers(
+        &self,
+        environment: Option<&Arc<dyn fmp_exec::Environment>>,
+        built_in: Arc<dyn Provider>,
+    ) -> Vec<Arc<dyn Provider>> {
+        let is_wanted = self.own.providers.is_none() || self.own.environment.is_some();
+        let machines =
+            environment.filter(|_| is_wanted).map(|machines| Arc::new(MachineProvider::new(machines.clone())) as _);
+        machines.into_iter().chain(self.own.providers.clone().unwrap_or_else(|| vec![built_in])).collect()
+    }
+
+    /// The BMCs of existing servers, if `cluster.toml` names any.
+    fn servers(&self) -> Option<Arc<dyn fmp_exec::Environment>> {
+        let read = |reference: &str| referenced_files::read_secret(self.folder(), reference);
+        self.spec.has_bmcs().then(|| Arc::new(Redfish::new(&self.spec, &read)) as _)
     }
 
     fn connect_to_simulation(&self) -> Connections {
         let world = Arc::new(SimWorld::new(state_file(&self.files.file), &self.spec));
         let hosts = Arc::new(HostProvider::new(BTreeMap::new(), self.store.clone()));
-        Connections { links: BTreeMap::new(), hosts, world: Some(world.clone()), providers: vec![world] }
+        let (environment, providers) = (Some(world.clone() as _), self.providers(None, world.clone()));
+        Connections {
+            links: BTreeMap::new(),
+            hosts,
+            world: Some(world),
+            providers,
+            environment,
+            virtual_machines: None,
+        }
     }
 }

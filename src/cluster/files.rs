@@ -7,6 +7,7 @@ use std::{
 
 use fmp_bundle::Store;
 use fmp_core::{
+    KubeVersion,
     bundle::Lock,
     manifest::{Unread, sops::SecretValues},
     profile::Profiles,
@@ -28,11 +29,13 @@ pub struct Files {
     pub lock: Option<PathBuf>,
     /// The folder with the bundle's programs and images. The default is `fmp/store` in the user's cache folder.
     pub store: Option<PathBuf>,
+    /// Whether encrypted Secrets get empty values, so that no key is needed. A plan for such files must never be carried out.
+    pub(crate) skips_secrets: bool,
 }
 
 impl<P: AsRef<Path>> From<P> for Files {
     fn from(file: P) -> Self {
-        Self { file: file.as_ref().to_owned(), lock: None, store: None }
+        Self { file: file.as_ref().to_owned(), lock: None, store: None, skips_secrets: false }
     }
 }
 
@@ -47,8 +50,13 @@ pub(crate) struct Content {
 
 impl Files {
     /// The folder of `cluster.toml`. Paths in that file are relative to it.
-    pub(super) fn folder(&self) -> &Path {
+    pub(crate) fn folder(&self) -> &Path {
         self.file.parent().unwrap_or(Path::new(""))
+    }
+
+    /// The same files, for a reader that has no key for encrypted Secrets.
+    pub(crate) fn without_secrets(&self) -> Self {
+        Self { skips_secrets: true, ..self.clone() }
     }
 
     /// The path of the bundle's lock.
@@ -107,11 +115,20 @@ impl Files {
 
     /// The lock for a cluster. A simulated cluster needs no file.
     pub(super) fn lock_for(&self, spec: &Spec) -> Result<Lock> {
-        let is_optional = spec.environment == Environment::Sim && self.lock.is_none();
-        if is_optional && matches!(self.lock_path().try_exists(), Ok(false)) {
+        if self.has_invented_lock(spec) {
             return simulated_lock::of(spec, &state_file(&self.file)).kind(ErrorKind::Bundle);
         }
         self.read_lock()
+    }
+
+    /// The lock for an upgrade from the version `from`, if FMP invents the lock of this cluster.
+    pub(crate) fn invented_lock(&self, spec: &Spec, from: KubeVersion) -> miette::Result<Option<Lock>> {
+        self.has_invented_lock(spec).then(|| simulated_lock::for_kubelets(spec, &[from].into())).transpose()
+    }
+
+    fn has_invented_lock(&self, spec: &Spec) -> bool {
+        let is_optional = spec.environment == Environment::Sim && self.lock.is_none();
+        is_optional && matches!(self.lock_path().try_exists(), Ok(false))
     }
 
     pub(super) fn read_all(&self) -> miette::Result<Content> {
@@ -120,7 +137,8 @@ impl Files {
         let kubernetes = || Ok(spec::parse_machines(&name, &text, &profiles)?.kubernetes);
         let manifests::AllFolders { manifests, unread, secret_values } = manifests::read_all(self, &text, kubernetes)?;
         beside.manifests = manifests;
-        let spec = spec::parse_with(&name, &text, &profiles, &beside)?;
+        let mut spec = spec::parse_with(&name, &text, &profiles, &beside)?;
+        referenced_files::read_login_keys(self.folder(), &mut spec);
         if let Some(tls) = spec.platform.as_ref().and_then(|platform| platform.tls.as_ref()) {
             referenced_files::check_key_pair(self.folder(), tls)?;
         }
@@ -130,12 +148,9 @@ impl Files {
     /// Reads `cluster.toml` without the files of the platform and of manifests, which may be missing.
     pub(crate) fn read_machines(&self) -> miette::Result<Content> {
         let (name, text, profiles) = self.read_cluster_file()?;
-        Ok(Content {
-            spec: spec::parse_machines(&name, &text, &profiles)?,
-            text,
-            unread: None,
-            secret_values: SecretValues::new(),
-        })
+        let mut spec = spec::parse_machines(&name, &text, &profiles)?;
+        referenced_files::read_login_keys(self.folder(), &mut spec);
+        Ok(Content { spec, text, unread: None, secret_values: SecretValues::new() })
     }
 
     /// Returns the name and the text of `cluster.toml`, and the profiles that it can choose from.

@@ -1,9 +1,11 @@
 //! A cluster as its files describe it, with connections to its hosts. Most functions of this library take a [`Cluster`].
 
-mod checkout;
+pub(crate) mod checkout;
 mod connections;
 mod files;
+mod hypervisors;
 pub(crate) mod manifests;
+mod own;
 pub(crate) mod referenced_files;
 mod simulated_lock;
 pub(crate) mod text;
@@ -67,6 +69,7 @@ pub struct Cluster {
     /// The same for the keys of the storage for backups.
     storage_keys: Option<Result<Credentials, String>>,
     connections: OnceLock<Connections>,
+    own: own::Own,
     /// Whether SSH may ask a person for passwords.
     prompts: bool,
     listener: Box<dyn Fn(Message<'_>) + Send + Sync>,
@@ -115,6 +118,7 @@ impl Cluster {
             credentials,
             storage_keys,
             connections,
+            own: own::Own::default(),
             prompts: true,
             listener,
         })

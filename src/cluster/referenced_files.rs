@@ -121,21 +121,31 @@ pub(crate) fn read_storage_keys(folder: &Path, spec: &Spec) -> Result<Option<Cre
     found.map(Some).map_err(|why| named(&format_args!("has no usable keys: {why}")))
 }
 
+/// Reads the public keys that may log in to new virtual machines.
+pub(super) fn read_login_keys(folder: &Path, spec: &mut Spec) {
+    let read = |reference: &str| Ok(String::from_utf8_lossy(read_secret(folder, reference)?.expose()).into_owned());
+    spec.hypervisors.iter_mut().for_each(|hypervisors| hypervisors.vm.read_login_keys(read));
+}
+
 /// Reads the secret text at `reference`: `file:PATH` or `env:NAME`. The error continues a sentence about this place.
-fn read_secret(folder: &Path, reference: &str) -> Result<Secret, String> {
+pub(crate) fn read_secret(folder: &Path, reference: &str) -> Result<Secret, String> {
     let text = if let Some(name) = reference.strip_prefix("env:") {
         env::var(name).map(Secret::new).map_err(|_| "is not set, or is not valid UTF-8".to_owned())?
     } else {
-        let path = reference.strip_prefix("file:").unwrap_or(reference);
-        let path = match (path.strip_prefix("~/"), env::home_dir()) {
-            (Some(rest), Some(home)) => home.join(rest),
-            _ => folder.join(path),
-        };
-        fs::read(path).map(Secret::new).map_err(|error| format!("can't be read: {error}"))?
+        fs::read(path_of(folder, reference)).map(Secret::new).map_err(|error| format!("can't be read: {error}"))?
     };
     let decoded = text::decode(text.expose()).map_err(|why| format!("can't be read: {why}"))?;
     // The decoded text may be a copy, whose memory has to be overwritten, too.
     Ok(Secret::new(decoded.into_owned()))
+}
+
+/// The path that `file:PATH` names.
+pub(super) fn path_of(folder: &Path, reference: &str) -> PathBuf {
+    let path = reference.strip_prefix("file:").unwrap_or(reference);
+    match (path.strip_prefix("~/"), env::home_dir()) {
+        (Some(rest), Some(home)) => home.join(rest),
+        _ => folder.join(path),
+    }
 }
 
 /// The files whose content is put into objects of the API, by the digest that they had when `cluster.toml` was read.

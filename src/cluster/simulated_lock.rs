@@ -30,8 +30,12 @@ const SIZE: u64 = 1000;
 
 /// The lock for the cluster whose simulated state is in the file `state`.
 pub(crate) fn of(spec: &Spec, state: &Path) -> miette::Result<Lock> {
+    for_kubelets(spec, &versions_of_kubelets(state).unwrap_or_default())
+}
+
+/// The lock for a cluster whose kubelets have the versions `stops`.
+pub(super) fn for_kubelets(spec: &Spec, stops: &BTreeSet<KubeVersion>) -> miette::Result<Lock> {
     let lock = with_components(of_version(spec)?, spec)?;
-    let stops = versions_of_kubelets(state).unwrap_or_default();
     if stops.first().is_none_or(|from| from.minor + 1 >= spec.kubernetes.minor) {
         return Ok(lock);
     }
@@ -40,7 +44,7 @@ pub(crate) fn of(spec: &Spec, state: &Path) -> miette::Result<Lock> {
         add_manifests_of_images(&mut whole, spec);
         Ok((version, names.iter().filter_map(|name| whole.entry(name).cloned()).collect()))
     };
-    let earlier: miette::Result<Vec<_>> = artifacts_through(&stops, spec.kubernetes).into_iter().map(earlier).collect();
+    let earlier: miette::Result<Vec<_>> = artifacts_through(stops, spec.kubernetes).into_iter().map(earlier).collect();
     Ok(lock.with_earlier(earlier?))
 }
 

@@ -5,6 +5,7 @@ use std::io::{IsTerminal as _, Write as _};
 use fmp::{
     Cluster, Connections,
     apply::{ApplyError, Approval, Event, Options, Prepared, Refusal, RoundResult, RunEnd, RunNews},
+    review::Saved,
 };
 use fmp_core::{Finding, observed::Fact};
 use fmp_exec::{Outcome, outcome::WhyNot};
@@ -20,8 +21,25 @@ use super::{
 
 /// `fmp apply`.
 pub(crate) async fn run(cluster: &Cluster, args: &ApplyArgs) -> miette::Result<Exit> {
-    let saved = args.plan.as_deref().map(fmp::plans::read).transpose()?;
-    let prepared = match fmp::apply::prepare(cluster, saved).await? {
+    let saved = args.plan.as_deref().map(Saved::read).transpose()?;
+    Box::pin(run_with(cluster, saved, args)).await
+}
+
+/// Observes the cluster and checks its plan against what was `saved`.
+async fn prepare(cluster: &Cluster, saved: Option<Saved>) -> fmp::Result<Result<Prepared<'_>, Refusal>> {
+    match saved {
+        Some(Saved::Plan(plan)) => fmp::apply::prepare(cluster, Some(*plan)).await,
+        Some(Saved::Reviewed(reviewed)) => match fmp::apply::prepare(cluster, None).await? {
+            Ok(prepared) => prepared.within(&reviewed),
+            refused => Ok(refused),
+        },
+        None => fmp::apply::prepare(cluster, None).await,
+    }
+}
+
+/// `fmp apply`, after its file was read.
+pub(super) async fn run_with(cluster: &Cluster, saved: Option<Saved>, args: &ApplyArgs) -> miette::Result<Exit> {
+    let prepared = match prepare(cluster, saved).await? {
         Ok(prepared) => prepared,
         Err(Refusal::Unfit(findings)) => return Ok(refuse_unfit_hosts(&findings)),
         Err(refusal) => {
@@ -86,6 +104,10 @@ async fn carry_out(cluster: &Cluster, prepared: Prepared<'_>, args: &ApplyArgs) 
         Err(ApplyError::Unfit(unfit)) => return Ok(refuse_unfit_hosts(&unfit)),
         Err(ApplyError::Upgrade(obstacles)) => {
             output::print_note(&format!("{obstacles}\nthe run ends before the next plan; `fmp apply` continues there"));
+            return Ok(Exit::Blocked);
+        }
+        Err(error @ ApplyError::Unreviewed(_)) => {
+            output::print_note(&format!("{error}\nthe run ends before it; `fmp plan` shows what is left"));
             return Ok(Exit::Blocked);
         }
         other => other.map_err(fmp::Error::from)?,

@@ -5,7 +5,13 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use fmp_core::{KubeVersion, NodeName};
 
-use super::{accept::AcceptArgs, graph::GraphArgs, machines::MachinesCommand, platform::PlatformCommand};
+use super::{
+    accept::AcceptArgs,
+    ci::{CiArgs, Host},
+    graph::GraphArgs,
+    machines::MachinesArgs,
+    platform::PlatformCommand,
+};
 
 /// Deploys highly available Kubernetes clusters and keeps them as cluster.toml describes them.
 #[derive(Debug, Parser)]
@@ -41,6 +47,8 @@ pub(crate) struct Paths {
 pub(crate) enum Command {
     /// Write a first cluster.toml, to be changed and completed
     Init(InitArgs),
+    /// Check cluster.toml, the files that it names and bundle.lock, without any host
+    Validate,
     /// Check whether the hosts meet the requirement profile
     Check,
     /// Show what `fmp apply` would change. Exit code: 0 nothing to do, 2 changes, 3 blocked, 1 error
@@ -53,6 +61,8 @@ pub(crate) enum Command {
     Observe(ObserveArgs),
     /// Show the state of etcd, the apiservers, the nodes and the entrances
     Status(StatusArgs),
+    /// List the machines, switch one off or on, or delete one
+    Machines(MachinesArgs),
     /// Show which versions of cluster.toml were applied, by whom and when
     History(HistoryArgs),
     /// Print the dependency graph of all resources for Graphviz, or a picture of the cluster
@@ -84,6 +94,8 @@ pub(crate) enum Command {
     /// Make the archive of the Foresight Mobile Platform that FMP installs
     #[command(subcommand)]
     Platform(PlatformCommand),
+    /// Do a job of the pipeline that `fmp init --ci` writes
+    Ci(CiArgs),
     /// Print a script that completes commands in your shell: `fmp completion bash`
     Completion(CompletionArgs),
     /// Print the version of FMP
@@ -121,6 +133,9 @@ pub(crate) struct InitArgs {
     /// Describe a cluster for the Foresight Mobile Platform, with its vendor's requirements and stages
     #[arg(long)]
     pub(crate) platform: bool,
+    /// Write a pipeline for this code host: plans in pull requests, apply after the merge, a nightly check for drift. An existing cluster.toml stays as it is
+    #[arg(long, value_enum, value_name = "HOST")]
+    pub(crate) ci: Option<Host>,
 }
 
 /// The machines of a cluster.
@@ -130,6 +145,10 @@ pub(crate) enum Kind {
     Local,
     /// Existing machines, reached by SSH
     Ssh,
+    /// Virtual machines that FMP creates on hosts with libvirt
+    Libvirt,
+    /// Virtual machines that FMP creates in Proxmox VE (experimental)
+    Proxmox,
     /// A simulated cluster without machines, to try out plans
     Sim,
 }
@@ -153,7 +172,7 @@ pub(crate) struct PlanArgs {
     /// How to print the plan
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,
-    /// Format of JSON and text: 1, or 2 with facts and reasons as data and steps in order [default: 1; text on a terminal: 2]
+    /// Format of JSON and text: 1, or 2 with facts and reasons as data and steps in order [default: `plan-format` in cluster.toml, else 1; text on a terminal: 2]
     #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(u32).range(1..=2))]
     pub(crate) format_version: Option<u32>,
     /// Save the plan to this file, for `fmp apply PLAN`
@@ -162,6 +181,12 @@ pub(crate) struct PlanArgs {
     /// Use the state in this file, saved by `fmp observe`, instead of asking the hosts
     #[arg(long, value_name = "PATH")]
     pub(crate) observed: Option<PathBuf>,
+    /// Ask no host: assume that the cluster is in sync with this git revision, such as `origin/main`
+    #[arg(long, value_name = "REVISION", conflicts_with_all = ["observed", "deep"])]
+    pub(crate) against: Option<String>,
+    /// Shorten Markdown to this size, for the comments of a code host
+    #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(u32).range(2000..))]
+    pub(crate) max_size: Option<u32>,
     /// Compare the plan with the text in this file, in the format of the text. Exit code: 0 equal, 2 different
     #[arg(long, value_name = "PATH")]
     pub(crate) check: Option<PathBuf>,
@@ -176,7 +201,7 @@ pub(crate) struct PlanArgs {
 /// `fmp apply`.
 #[derive(Debug, Args)]
 pub(crate) struct ApplyArgs {
-    /// A plan saved by `fmp plan --out`. It is refused if the state that it was made for has changed
+    /// A plan saved by `fmp plan --out`, or its reviewed text or Markdown. It is refused if the cluster now needs something else
     #[arg(value_name = "PLAN")]
     pub(crate) plan: Option<PathBuf>,
     /// Do not ask for confirmation
@@ -478,6 +503,8 @@ pub(crate) enum Fault {
         /// How many seconds
         seconds: u32,
     },
+    #[command(flatten)]
+    OfMachine(super::fault::machines::MachineFault),
 }
 
 /// `fmp bundle`.

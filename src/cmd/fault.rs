@@ -1,5 +1,7 @@
 //! `fmp fault`: causes a fault in a simulated cluster.
 
+pub(super) mod machines;
+
 use fmp::Cluster;
 use fmp_core::{NodeName, manifest::FieldPath, tree::Tree};
 use fmp_sim::World;
@@ -18,7 +20,8 @@ const UNIT_TYPES: [&str; 11] =
 pub(crate) async fn run(cluster: &Cluster, args: &FaultArgs) -> miette::Result<Exit> {
     let Some(world) = &cluster.connections()?.world else {
         return Err(miette!(
-            help = "copy cluster.toml, and set `kind = \"sim\"` under [environment] in the copy",
+            help =
+                "copy cluster.toml, and write `simulated = true` or `kind = \"sim\"` under [environment] in the copy",
             "faults can only be caused in a simulated cluster, and {} has real machines: nothing was changed",
             cluster.spec().name
         ));
@@ -43,7 +46,7 @@ fn with_full_unit_name(mut fault: Fault) -> Fault {
 
 /// What a fault needs and the machine does not have, as a sentence.
 fn missing_requirement(world: &World, node: &NodeName, fault: &Fault) -> Option<String> {
-    if !world.has(node) {
+    if !world.has(node) && !matches!(fault, Fault::OfMachine(_)) {
         return Some(format!("the machine {node} does not exist (`fmp apply` creates the machines of cluster.toml)"));
     }
     let (is_there, missing) = match fault {
@@ -81,6 +84,7 @@ fn missing_requirement(world: &World, node: &NodeName, fault: &Fault) -> Option<
         | Fault::CgroupV1
         | Fault::Deploy { .. }
         | Fault::EditObject { .. }
+        | Fault::OfMachine(_)
         | Fault::Later { .. } => return None,
     };
     (!is_there).then_some(missing)
@@ -134,6 +138,7 @@ fn cause_fault(world: &mut World, node: &NodeName, fault: &Fault) -> Result<(), 
             }
         }
         Fault::Later { seconds } => world.pass_s(i64::from(*seconds)),
+        Fault::OfMachine(fault) => machines::cause(world, node, fault)?,
     }
     Ok(())
 }

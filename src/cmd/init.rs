@@ -2,7 +2,8 @@
 
 use fmp::{
     Files,
-    init::{Purpose, Schema},
+    init::{HypervisorKind, Purpose, Schema, on_hypervisors},
+    pipeline::Place,
 };
 use fmp_core::spec::Environment;
 
@@ -14,12 +15,30 @@ use super::{
 
 /// `fmp init`.
 pub(crate) fn run(files: &Files, args: &InitArgs) -> miette::Result<Exit> {
-    let environment = match args.environment {
-        Kind::Local => Environment::Local,
-        Kind::Ssh => Environment::Ssh,
-        Kind::Sim => Environment::Sim,
+    let Some(host) = args.ci else { return write_cluster_file(files, args) };
+    // This fails outside a repository, before any file is written.
+    let place = Place::find(files)?;
+    if !files.file.exists() {
+        write_cluster_file(files, args)?;
+    }
+    let lines = place.write(host.into(), &files.read_spec_of_machines()?)?;
+    lines.iter().for_each(|line| output::print(&format!("{line}\n")));
+    Ok(Exit::Success)
+}
+
+fn write_cluster_file(files: &Files, args: &InitArgs) -> miette::Result<Exit> {
+    let purpose = if args.platform { Purpose::Platform } else { Purpose::General };
+    let schema = match args.environment {
+        Kind::Local => fmp::init(files, Environment::Local, purpose)?,
+        Kind::Ssh => fmp::init(files, Environment::Ssh, purpose)?,
+        Kind::Sim => fmp::init(files, Environment::Sim, purpose)?,
+        Kind::Libvirt | Kind::Proxmox if args.platform => {
+            let help = "run `fmp init --platform`, then add the tables from docs/MACHINES.md";
+            return Err(miette::miette!(help = help, "`--platform` writes no file for hypervisors"));
+        }
+        Kind::Libvirt => on_hypervisors(files, HypervisorKind::Libvirt)?,
+        Kind::Proxmox => on_hypervisors(files, HypervisorKind::Proxmox)?,
     };
-    let schema = fmp::init(files, environment, if args.platform { Purpose::Platform } else { Purpose::General })?;
     let file = files.file.display();
     let next = if args.platform {
         "follow its six stages from top to bottom"

@@ -6,6 +6,7 @@ mod apply;
 mod backup;
 mod bundle;
 mod check;
+mod ci;
 pub(crate) mod cli;
 mod doctor;
 mod exit;
@@ -24,6 +25,7 @@ mod shell;
 mod show;
 mod signals;
 mod status;
+mod validate;
 
 use cli::{BackupCommand, Cli, Command};
 pub(crate) use exit::Exit;
@@ -43,7 +45,12 @@ pub(crate) async fn run(cli: Cli) -> miette::Result<Exit> {
     match cli.command {
         Command::Init(args) => init::run(&files, &args),
         Command::Check => check::run(&cluster()?).await,
-        Command::Plan(args) => plan::run(&cluster()?, &args).await,
+        Command::Validate => validate::run(&files),
+        Command::Plan(args) => match &args.against {
+            Some(revision) => plan::against(&files, revision, &args),
+            None => plan::run(&cluster()?, &args).await,
+        },
+        Command::Ci(args) => Box::pin(ci::run(&files, cluster, &args)).await,
         Command::Apply(args) => Box::pin(apply::run(&cluster()?, &args)).await,
         Command::Show(args) => show::run(&args),
         Command::Observe(args) => {
@@ -51,6 +58,7 @@ pub(crate) async fn run(cli: Cli) -> miette::Result<Exit> {
             Ok(Exit::Success)
         }
         Command::Status(args) => status::run(machines, &args).await,
+        Command::Machines(args) => Box::pin(machines::run(&files, machines, &args)).await,
         Command::History(args) => history::run(&machines()?, &args).await,
         Command::Graph(args) if args.nodes => graph::nodes(&files, &args),
         Command::Graph(_) => graph::run(&cluster()?),

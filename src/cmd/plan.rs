@@ -1,8 +1,11 @@
 //! `fmp plan`: makes a plan and prints, saves or compares it.
 
-use std::io::IsTerminal as _;
+use std::{io::IsTerminal as _, path::Path};
 
-use fmp::{Cluster, plans};
+use fmp::{
+    Cluster, Files, plans,
+    review::{Comparison, Forecast},
+};
 use fmp_core::{
     bundle::Lock,
     check,
@@ -33,22 +36,21 @@ pub(crate) async fn run(cluster: &Cluster, args: &PlanArgs) -> miette::Result<Ex
         cluster.check_credentials()?;
         cluster.observe_and_plan(super::question_set(args.deep)).await?
     };
-    planned.plan.format = args.format_version.unwrap_or(planned.plan.format);
+    planned.plan.format = args.format_version.unwrap_or_else(|| plans::format(cluster));
     let plan = &planned.plan;
     if let Some(path) = &args.out {
         fmp::plans::save(plan, path)?;
     }
     if let Some(path) = &args.check {
         let difference = plans::compare_with_file(cluster, &observed, plan, path)?;
-        let exit = if difference.is_some() { Exit::Changes } else { Exit::Success };
-        output::print(&difference.unwrap_or_else(|| format!("{} is up to date\n", path.display())));
+        let exit = print_difference(path, difference);
         print_verdict(&planned.verdict);
         return Ok(if planned.verdict.refuses() { Exit::Blocked } else { exit });
     }
     if args.format == Format::Text && args.format_version.is_some_and(|version| version != *FORMATS.end()) {
         output::pager::print(&render::text(plan));
     } else if args.format == Format::Markdown {
-        output::print(&plans::review(cluster, &observed, &planned));
+        output::print(&Forecast::new(cluster, observed.clone(), planned.clone()).markdown(max_size(args)));
     } else {
         print(plan, args.format, || plans::context(cluster, &observed, plan))?;
     }
@@ -63,7 +65,51 @@ pub(crate) async fn run(cluster: &Cluster, args: &PlanArgs) -> miette::Result<Ex
         output::print_note(&itinerary.to_string());
     }
     print_verdict(&planned.verdict);
-    Ok(if args.exit_zero && planned.standing() == Standing::Steps { Exit::Success } else { planned.standing().into() })
+    Ok(exit_code(planned.standing(), args))
+}
+
+/// `fmp plan --against`.
+pub(crate) fn against(files: &Files, revision: &str, args: &PlanArgs) -> miette::Result<Exit> {
+    let comparison = Comparison::open(files, revision)?;
+    let forecast = comparison.forecast()?;
+    let format = args.format_version.unwrap_or(*FORMATS.end());
+    if let Some(path) = &args.out {
+        forecast.save(format, path)?;
+    }
+    let mut exit = exit_code(forecast.standing(), args);
+    if let Some(path) = &args.check {
+        let compared = print_difference(path, forecast.compare_with_file(path)?);
+        exit = if exit == Exit::Blocked { exit } else { compared };
+    } else {
+        match args.format {
+            Format::Text if std::io::stdout().is_terminal() => {
+                output::pager::print(&output::colour::plan(&forecast.text(format)));
+            }
+            Format::Text => output::print(&forecast.text_with_review(format)),
+            Format::Markdown => output::print(&forecast.markdown(max_size(args))),
+            Format::Json | Format::Dot => {
+                print(&Plan { format, ..forecast.plans()[0].plan.clone() }, args.format, TextContext::default)?;
+            }
+        }
+    }
+    forecast.assumption().inspect(|assumption| output::print_note(output::wrapped("", assumption).trim_end()));
+    forecast.plans().iter().for_each(|planned| print_verdict(&planned.verdict));
+    Ok(exit)
+}
+
+fn exit_code(standing: Standing, args: &PlanArgs) -> Exit {
+    if args.exit_zero && standing == Standing::Steps { Exit::Success } else { standing.into() }
+}
+
+fn max_size(args: &PlanArgs) -> usize {
+    args.max_size.map_or(usize::MAX, |bytes| bytes as usize)
+}
+
+/// Prints the result of `--check`.
+fn print_difference(path: &Path, difference: Option<String>) -> Exit {
+    let exit = if difference.is_some() { Exit::Changes } else { Exit::Success };
+    output::print(&difference.unwrap_or_else(|| format!("{} is up to date\n", path.display())));
+    exit
 }
 
 /// Prints a verdict to standard error, so that it does not become part of a committed text.

@@ -15,8 +15,10 @@ use crate::init::example_nodes;
 pub(super) type Resolver<'r> = &'r dyn Fn(&str) -> Vec<Ipv4Addr>;
 
 /// Returns `text` with the machines of `inventory`.
-pub(super) fn merge(text: &str, inventory: Inventory, resolve: Resolver<'_>) -> miette::Result<(String, Imported)> {
+pub(super) fn merge(text: &str, mut inventory: Inventory, resolve: Resolver<'_>) -> miette::Result<(String, Imported)> {
     let document = parse(text)?;
+    let kind = document.get("environment").and_then(|environment| environment.get("kind")?.as_str());
+    inventory.keep_values_for(kind.unwrap_or("ssh"));
     // The examples of `fmp init` are no machines. Beside real nodes they would only make the number of mains wrong.
     let examples = example_nodes();
     let has_only_examples = node_keys(&parse(examples)?) == node_keys(&document);

@@ -23,6 +23,12 @@ pub(super) enum Field {
     Identity,
     Jump,
     Disk,
+    Hypervisor,
+    VmId,
+    BmcUrl,
+    BmcUser,
+    BmcPassword,
+    BmcFingerprint,
 }
 
 /// The headings of the column with names, the clearest first.
@@ -41,6 +47,12 @@ const HEADINGS: &[(Field, &[&str])] = &[
     (Field::Identity, &["sshidentity", "identity"]),
     (Field::Jump, &["sshjump", "jump"]),
     (Field::Disk, &["storagedisk"]),
+    (Field::Hypervisor, &["vmhost", "hypervisor"]),
+    (Field::VmId, &["vmid"]),
+    (Field::BmcUrl, &["bmcurl"]),
+    (Field::BmcUser, &["bmcuser"]),
+    (Field::BmcPassword, &["bmcpassword"]),
+    (Field::BmcFingerprint, &["bmcfingerprint"]),
 ];
 
 /// What other installers call the roles. Kubespray's groups are among them.
@@ -64,6 +76,22 @@ impl Field {
             Self::Identity => &["ssh", "identity"],
             Self::Jump => &["ssh", "jump"],
             Self::Disk => &["storage", "disk"],
+            Self::Hypervisor => &["vm", "host"],
+            Self::VmId => &["vm", "id"],
+            Self::BmcUrl => &["bmc", "url"],
+            Self::BmcUser => &["bmc", "user"],
+            Self::BmcPassword => &["bmc", "password"],
+            Self::BmcFingerprint => &["bmc", "fingerprint"],
+        }
+    }
+
+    /// Whether `cluster.toml` has this key with this `environment.kind`.
+    fn is_used_with(self, kind: &str) -> bool {
+        match self.path() {
+            ["vm", "id"] => kind == "proxmox",
+            ["vm", ..] => kind == "proxmox" || kind == "libvirt",
+            ["bmc", ..] => kind == "ssh",
+            _ => true,
         }
     }
 
@@ -82,7 +110,12 @@ impl Field {
                 "false" | "no" | "n" | "0" => Ok(Setting::Switch(false)),
                 _ => Err(refusal(written, "`true` or `false`")),
             },
-            Self::Port => whole_number(written).map(Setting::Number).ok_or_else(|| refusal(written, "a whole number")),
+            Self::Port | Self::VmId => {
+                whole_number(written).map(Setting::Number).ok_or_else(|| refusal(written, "a whole number"))
+            }
+            Self::BmcPassword if !is_reference => {
+                Err("the password of the BMC has to be `env:NAME` or `file:PATH`, not the password itself".to_owned())
+            }
             // The value is not shown, because it may be the key itself.
             Self::Identity if written.contains(['\n', '=']) || written.contains("PRIVATE KEY") => {
                 Err("the identity has to be the path of a key, not the key".to_owned())
@@ -248,6 +281,15 @@ impl Inventory {
         machine.set_roles(&roles);
         self.machines.push(machine);
         Ok(())
+    }
+
+    /// Drops the values that `cluster.toml` does not have with this `environment.kind`.
+    pub(super) fn keep_values_for(&mut self, kind: &str) {
+        for (field, _) in HEADINGS.iter().filter(|(field, _)| !field.is_used_with(kind)) {
+            if self.machines.iter_mut().filter_map(|machine| machine.values.remove(field)).count() > 0 {
+                self.notes.push(format!("not imported with `kind = \"{kind}\"`: {}", field.path().join(".")));
+            }
+        }
     }
 
     /// Drops repeated machines, and puts the main nodes first.

@@ -58,7 +58,14 @@ fn what_is_left_out_of_a_sheet_is_named() {
         merged("", "name,role,ip,rack,hypervisor\n\ndb,database,192.0.2.5,b,\nw,work,192.0.2.6,b,kvm-1\n");
     assert_eq!(text, "[nodes.w]\nrole = \"work\"\naddress = \"192.0.2.6\"\n");
     let role = "line 3 is left out: its role `database` is neither `main` nor `work`";
-    assert_eq!(imported.notes, ["not imported: rack, hypervisor", role]);
+    assert_eq!(imported.notes, ["not imported: rack", role, "not imported with `kind = \"ssh\"`: vm.host"]);
+}
+
+#[test]
+fn a_cluster_on_hypervisors_gets_the_places_of_its_machines() {
+    let (text, _) =
+        merged("[environment]\nkind = \"proxmox\"\n", "name,role,ip,hypervisor,VM ID\nw,work,192.0.2.6,pve1,211\n");
+    assert!(text.ends_with("[nodes.w.vm]\nhost = \"pve1\"\nid = 211\n"), "{text}");
 }
 
 #[test]
@@ -92,9 +99,13 @@ fn unclear_inputs_are_refused_with_their_place() {
 }
 
 #[test]
-fn a_key_in_the_place_of_its_path_is_refused_without_being_shown() {
-    let refusal = refusal("name,role,ip,identity\na,main,192.0.2.1,\"x\nhunter2\"\n");
-    assert!(refusal.starts_with("line 2: ") && !refusal.contains("hunter2"), "{refusal}");
+fn secrets_are_refused_without_being_shown() {
+    for input in [
+        "name,role,ip,bmc password\na,main,192.0.2.1,hunter2\n",
+        "name,role,ip,identity\na,main,192.0.2.1,\"x\nhunter2\"\n",
+    ] {
+        assert!(refusal(input).starts_with("line 2: ") && !refusal(input).contains("hunter2"), "{}", refusal(input));
+    }
 }
 
 #[test]

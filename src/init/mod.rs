@@ -1,5 +1,6 @@
 //! Writes a first `cluster.toml`, and a JSON schema with which editors check it.
 
+mod hypervisors;
 mod platform;
 
 use std::{
@@ -18,6 +19,7 @@ use fmp_core::{
 };
 use miette::{IntoDiagnostic, WrapErr};
 
+pub use self::hypervisors::HypervisorKind;
 use self::platform::Archive;
 use crate::{Files, Result, error::WithKind as _, replace::replace_file};
 
@@ -63,17 +65,38 @@ pub enum Schema {
 /// # Errors
 /// `cluster.toml` exists already, or a file can't be written.
 pub fn init(files: &Files, environment: Environment, purpose: Purpose) -> Result<Schema> {
+    write_files(files, environment, None, purpose)
+}
+
+/// Like [`init`], for a cluster without the platform whose machines FMP creates on three hypervisors.
+///
+/// # Errors
+/// `cluster.toml` exists already, or a file can't be written.
+pub fn on_hypervisors(files: &Files, kind: HypervisorKind) -> Result<Schema> {
+    write_files(files, Environment::Ssh, Some(kind), Purpose::General)
+}
+
+fn write_files(
+    files: &Files,
+    environment: Environment,
+    hypervisors: Option<HypervisorKind>,
+    purpose: Purpose,
+) -> Result<Schema> {
     // The commands that need the lock report a damaged one.
     let lock = fmp_bundle::lock::read(&files.lock_path()).ok().flatten();
     let mut text = text(environment, purpose, lock.as_ref().and_then(Lock::kubernetes));
     if can_enforce_policies(files, environment, lock.as_ref()) {
         text = text.replacen("\npods = ", "\nenforce-policies = true\npods = ", 1);
     }
+    if let Some(kind) = hypervisors {
+        text = hypervisors::text(&text, kind);
+    }
     let path = &files.file;
     if purpose == Purpose::Platform {
         let description = path.with_file_name(platform::ARCHIVE).join(DESCRIPTION);
         let archive = if description.exists() { Archive::Exists } else { Archive::Missing };
-        let installation = platform::new_identifier().into_diagnostic().wrap_err("no random identifier can be made")?;
+        let installation =
+            fmp_providers::pki::random_uuid().into_diagnostic().wrap_err("no random identifier can be made")?;
         text = platform::text(&text, environment, archive, &installation);
     }
     let mut file = match OpenOptions::new().write(true).create_new(true).open(path) {
@@ -87,6 +110,7 @@ pub fn init(files: &Files, environment: Environment, purpose: Purpose) -> Result
             opened.into_diagnostic().wrap_err_with(unwritten).kind(crate::ErrorKind::Io)?
         }
     };
+    let text = text.replacen("\nsettings = 3\n", "\nsettings = 3\nplan-format = 2\n", 1);
     // Editors look for this comment in the first lines.
     write!(file, "#:schema ./{SCHEMA_NAME}\n{text}").into_diagnostic().kind(crate::ErrorKind::Io)?;
     write_schema(&path.with_file_name(SCHEMA_NAME)).kind(crate::ErrorKind::Io)

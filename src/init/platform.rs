@@ -1,7 +1,5 @@
 //! The first `cluster.toml` for the platform, which follows the stages of its vendor.
 
-use std::{fs::File, io, io::Read as _};
-
 use fmp_core::spec::Environment;
 
 const STAGES: &str = include_str!("templates/stages.toml");
@@ -54,13 +52,4 @@ fn as_example(text: &str) -> String {
     let line =
         |line: &str| if line.is_empty() || line.starts_with('#') { format!("{line}\n") } else { format!("#{line}\n") };
     text.lines().map(line).collect()
-}
-
-/// A random UUID (<https://www.rfc-editor.org/rfc/rfc9562#name-uuid-version-4>).
-pub(super) fn new_identifier() -> io::Result<String> {
-    let mut bytes = [0_u8; 16];
-    File::open("/dev/urandom")?.read_exact(&mut bytes)?;
-    (bytes[6], bytes[8]) = (bytes[6] & 0x0f | 0x40, bytes[8] & 0x3f | 0x80);
-    let digits = format!("{:032x}", u128::from_be_bytes(bytes));
-    Ok([0..8, 8..12, 12..16, 16..20, 20..32].map(|range| &digits[range]).join("-"))
 }

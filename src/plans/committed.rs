@@ -18,8 +18,18 @@ pub fn compare_with_file(
     plan: &Plan,
     path: &Path,
 ) -> Result<Option<String>> {
-    // A text that was copied from a terminal has more than the plan.
-    let committed = without_trailing_space(&render::without_context(&read(path)?));
+    compare_with_text(cluster, observed, plan, path, &read(path)?)
+}
+
+/// Like [`compare_with_file`], for the `text` of a file that was read already.
+pub(crate) fn compare_with_text(
+    cluster: &Cluster,
+    observed: &Observation,
+    plan: &Plan,
+    path: &Path,
+    text: &str,
+) -> Result<Option<String>> {
+    let committed = comparable(text);
     let format = render::format_of(&committed).unwrap_or_else(|| {
         cluster.note(&format!("{} is not the text of a plan, as `fmp plan >FILE` writes it", path.display()));
         FORMAT
@@ -47,8 +57,20 @@ pub fn compare_with_file(
             return Ok(None);
         }
     }
+    Ok(difference(path, text, &now))
+}
+
+/// The unified diff from the `committed` text of the file `path` to the text `now`. `None` if they are equal.
+pub(crate) fn difference(path: &Path, committed: &str, now: &str) -> Option<String> {
+    let (committed, now) = (comparable(committed), comparable(now));
     let difference = similar::TextDiff::from_lines(&committed, &now);
-    Ok(Some(difference.unified_diff().header(&path.display().to_string(), "the plan now").to_string()))
+    (committed != now)
+        .then(|| difference.unified_diff().header(&path.display().to_string(), "the plan now").to_string())
+}
+
+/// A text that was copied from a terminal has more than the plan.
+fn comparable(text: &str) -> String {
+    without_trailing_space(&render::without_context(text))
 }
 
 /// A text without spaces at the ends of lines and without empty lines at its end. Editors and hooks of git add or remove them

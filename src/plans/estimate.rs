@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, sync::mpsc, thread, time::Duration};
 
-use fmp_core::observed::Observed;
+use fmp_core::observed::Observation;
 use fmp_plan::{
     Plan,
     render::{Timeline, Times},
@@ -20,7 +20,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 
 /// Returns the times of a plan. `None` if there are no steps, if the simulation does not end soon, or if its copy of the cluster
 /// gets another plan.
-pub(super) fn times(cluster: &Cluster, observed: &Observed, plan: &Plan) -> Option<(Times, Timeline)> {
+pub(super) fn times(cluster: &Cluster, observed: &Observation, plan: &Plan) -> Option<(Times, Timeline)> {
     if plan.steps.is_empty() {
         return None;
     }
@@ -30,7 +30,7 @@ pub(super) fn times(cluster: &Cluster, observed: &Observed, plan: &Plan) -> Opti
     let (sender, receiver) = mpsc::channel();
     thread::spawn(move || {
         let case = Arc::new(case);
-        let world = case.mirror(&observed, Pace::Measured).ok();
+        let world = case.mirror_in_detail(&observed, Pace::Measured).ok();
         // The times of another plan would say nothing about this one.
         let world = world.filter(|world| rehearsal::plan(&case, world).is_ok_and(|theirs| theirs.steps == steps));
         _ = sender.send(world.and_then(|world| rehearsal::calm_with_timeline(&case, &world).ok()));

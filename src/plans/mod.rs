@@ -1,14 +1,15 @@
 //! Plans and observations in files, and what a reviewer of a plan needs besides.
 
-mod committed;
+pub(crate) mod committed;
 mod estimate;
 
 use std::path::Path;
 
 pub use committed::compare_with_file;
-use fmp_core::observed::Observation;
+use fmp_core::{observed::Observation, tree::Tree};
 use fmp_plan::{
     Plan, codec,
+    plan::FORMAT,
     render::{self, TextContext, Timeline},
     upgrade::HopPlan,
     verdict::Verdict,
@@ -28,9 +29,21 @@ use crate::{
 /// # Errors
 /// The file can't be read, was changed after it was saved, or has an unknown format.
 pub fn read(path: &Path) -> Result<Plan> {
-    let text = text::read(path).kind(ErrorKind::Input)?;
-    let plan = codec::read(&text).map_err(|error| miette::Report::msg(error_with_causes(&error)));
+    parse(path, &text::read(path).kind(ErrorKind::Input)?)
+}
+
+/// Reads a saved plan from the `text` of the file `path`.
+pub(crate) fn parse(path: &Path, text: &str) -> Result<Plan> {
+    let plan = codec::read(text).map_err(|error| miette::Report::msg(error_with_causes(&error)));
     plan.wrap_err_with(|| format!("{} can't be used", path.display())).kind(ErrorKind::Input)
+}
+
+/// The format in which the plans of a cluster are written, as `plan-format` in its `cluster.toml` says.
+pub fn format(cluster: &Cluster) -> u32 {
+    match cluster.spec.values.at(["cluster", "plan-format"]) {
+        Some(Tree::Whole(format)) => u32::try_from(*format).unwrap_or(FORMAT),
+        _ => FORMAT,
+    }
 }
 
 /// Saves a plan, as `fmp plan --out` does. Only its owner may read the file.
@@ -83,7 +96,7 @@ fn markdown_with_verdict(cluster: &Cluster, observed: &Observation, plan: &Plan,
     render::markdown_with_verdict(plan, verdict, &context, &timeline)
 }
 
-fn context_with_timeline(cluster: &Cluster, observed: &Observation, plan: &Plan) -> (TextContext, Timeline) {
+pub(crate) fn context_with_timeline(cluster: &Cluster, observed: &Observation, plan: &Plan) -> (TextContext, Timeline) {
     let (times, timeline) = estimate::times(cluster, observed, plan).unzip();
     let unused_consents = cluster.spec.consents.difference(&plan.consents).cloned().collect();
     (TextContext { times, unused_consents }, timeline.unwrap_or_default())

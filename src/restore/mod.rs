@@ -180,6 +180,10 @@ async fn start_machines(cluster: &Cluster, connections: &Connections, observed: 
     let mut has_started = false;
     for (main, node) in cluster.spec.mains() {
         let action = match observed.hosts.get(main) {
+            Some(Fact::Absent) if cluster.spec.hypervisors.is_some() => {
+                let request = cluster.spec.machine_request(node).map_err(|why| miette!("{main}: {why}"))?;
+                Action::ProvisionMachine { request: Box::new(request) }
+            }
             Some(Fact::Absent) => Action::CreateMachine { address: node.address, vm: None },
             Some(Fact::Unknown(_)) if observed.is_off(main) => Action::StartMachine,
             Some(Fact::Known(_) | Fact::Unknown(_)) | None => continue,

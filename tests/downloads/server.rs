@@ -1,9 +1,11 @@
 //! A web server for tests, on a port of the loopback interface. It uses TLS with its own certificate authority, like the proxy of
 //! a company. A function of the test answers the requests.
 
+#![allow(dead_code, reason = "each test binary uses its own part")]
+
 use std::{
     collections::BTreeMap,
-    io::{BufRead as _, BufReader, Write as _},
+    io::{BufRead as _, BufReader, Read as _, Write as _},
     net::{TcpListener, TcpStream},
     sync::Arc,
     thread,
@@ -13,11 +15,14 @@ use rcgen::{CertificateParams, CertifiedIssuer, KeyPair};
 use rustls::{ServerConfig, ServerConnection, StreamOwned, pki_types::PrivateKeyDer};
 
 /// A request of a client.
+#[derive(Debug, Clone)]
 pub(crate) struct Request {
+    pub(crate) method: String,
     /// The path with its parameters.
     pub(crate) path: String,
     /// The headers by their names in lower case.
     pub(crate) headers: BTreeMap<String, String>,
+    pub(crate) body: Vec<u8>,
 }
 
 /// The answer to a request. `headers` has one line for each header, without a line break at the end.
@@ -74,8 +79,11 @@ fn respond(stream: TcpStream, config: Arc<ServerConfig>, answer: &dyn Fn(&Reques
     }
     let path = text.split(' ').nth(1).unwrap_or_default().to_owned();
     let header = |line: &str| line.split_once(": ").map(|(name, value)| (name.to_lowercase(), value.to_owned()));
-    let Answer { status, headers, body } =
-        answer(&Request { path, headers: text.lines().filter_map(header).collect() });
+    let method = text.split(' ').next().unwrap_or_default().to_owned();
+    let headers: BTreeMap<String, String> = text.lines().filter_map(header).collect();
+    let mut body = vec![0; headers.get("content-length").map_or(0, |length| length.parse().unwrap())];
+    stream.read_exact(&mut body)?;
+    let Answer { status, headers, body } = answer(&Request { method, path, headers, body });
     let headers: String = headers.iter().map(|line| format!("{line}\r\n")).collect();
     let length = body.len();
     let head = format!("HTTP/1.1 {status}\r\ncontent-length: {length}\r\nconnection: close\r\n{headers}\r\n");

@@ -13,6 +13,8 @@ const fn exception(path: &'static str, what: &'static str, why: &'static str) ->
     Exception { path, what, why }
 }
 
+const GUEST: &str = "fmp-providers/src/environment/hypervisor/guest.rs";
+const VIRSH: &str = "fmp-providers/src/environment/libvirt/virsh.rs";
 const LOCAL_CGROUP: &str = "fmp-providers/src/environment/local/cgroup.rs";
 const LOCAL_MACHINE: &str = "fmp-providers/src/environment/local/machine.rs";
 const LOCAL_MOUNTS: &str = "fmp-providers/src/environment/local/mounts.rs";
@@ -47,6 +49,10 @@ pub(super) const SLEEPS: &[Exception] = &[
     exception("fmp-providers/src/driver/tests.rs", "sleep", "steps that take a while, in time that is made up"),
     exception("fmp-providers/src/hosts/watch.rs", "sleep", "a wait that was cut off begins again; bounded"),
     exception("fmp-providers/src/hosts/apply/reboot.rs", "sleep", "a booting host gives no signal; with a time limit"),
+    exception(GUEST, "sleep", "a booting machine gives no signal; with a time limit"),
+    exception(VIRSH, "sleep", "libvirt does not report the end of a copy that another run began; with a time limit"),
+    exception("fmp-providers/src/environment/https/mod.rs", "sleep", "BMCs and Proxmox have to be asked; bounded"),
+    exception("scripts/lib/libvirt-host.sh", "sleep", "libvirtd does not say when it listens; with a time limit"),
     exception(LOCAL_CGROUP, "sleep", "the kernel does not report that a group is empty; with a time limit"),
     exception(LOCAL_MACHINE, "sleep", "a booting machine gives no signal; with a time limit"),
     exception(LOCAL_MOUNTS, "sleep", "the kernel does not report that a mount is unused; with a time limit"),

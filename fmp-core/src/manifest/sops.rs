@@ -44,6 +44,26 @@ pub struct DecryptedFile {
     pub content: Secret,
 }
 
+impl DecryptedFile {
+    /// The file with empty values, for a plan that is never carried out. Its objects equal those of the decrypted file, since marks
+    /// depend only on the encrypted values. `None` if more than the values is encrypted.
+    #[doc(hidden)]
+    pub fn without_values(file: &ManifestFile) -> Option<Self> {
+        let mut content = String::new();
+        for mut document in yaml::documents(&file.text, Dialect::Rendered).0 {
+            let Tree::Map(fields) = &mut document.tree else { return None };
+            fields.remove("sops");
+            for part in ["data", "stringData"] {
+                let Some(Tree::Map(values)) = fields.get_mut(part) else { continue };
+                let encrypted = values.values_mut().filter(|it| it.text().is_some_and(|it| it.starts_with(ENCRYPTED)));
+                encrypted.for_each(|value| *value = Tree::Text(String::new()));
+            }
+            content.extend(["---\n", &document.tree.line(), "\n"]);
+        }
+        (!content.contains(ENCRYPTED)).then(|| Self { file: file.clone(), content: Secret::new(content) })
+    }
+}
+
 /// Whether SOPS has encrypted a file.
 pub fn is_encrypted(text: &str) -> bool {
     let has_metadata = || {

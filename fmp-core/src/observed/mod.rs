@@ -9,6 +9,7 @@ mod extension_trust;
 mod health;
 mod host;
 mod key_uses;
+mod machine;
 mod object;
 mod observation;
 mod packages;
@@ -38,6 +39,7 @@ pub use host::{
     place_of_certificate,
 };
 pub use key_uses::KeyUses;
+pub use machine::{MachineDetail, MachineOrigin, MachineSurvey};
 pub use observation::{Details, Observation};
 pub use packages::{PackageSeen, PackagesSeen};
 pub use pod_trust::PodTrust;
@@ -103,7 +105,8 @@ pub struct Observed {
     /// The time of the observation in seconds since 1970-01-01 UTC, by the observer's clock. The text of a plan never
     /// contains this time.
     pub now: i64,
-    /// The machines that the environment created. The fact is `Unknown` if the machines already existed (`ssh`).
+    /// The machines that the environment created. The fact is `Unknown` if the machines already existed and none has
+    /// a BMC. A machine that is missing here is gone, so one whose state is not proven is listed as running.
     pub machines: Fact<BTreeMap<NodeName, Machine>>,
     /// The hosts of all nodes in the specification, by the nodes' names.
     pub hosts: BTreeMap<NodeName, Fact<Host>>,

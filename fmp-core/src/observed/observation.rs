@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::Deref, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Api, DryRun, Etcd, Fact, Host, Machine, Observed, UpgradeRisks};
+use super::{Api, DryRun, Etcd, Fact, Host, Machine, MachineDetail, Observed, UpgradeRisks};
 use crate::NodeName;
 
 /// Everything that FMP found out about a cluster at one moment. It dereferences to its [`Observed`], and every `Observed` converts
@@ -45,6 +45,15 @@ pub struct Details {
     /// What applications put in the way of drains. FMP asks for it if a plan drains a node or begins an upgrade.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub risks: Option<Fact<UpgradeRisks>>,
+    /// The machine of each node, as its hypervisor or BMC reports it.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub machines: BTreeMap<NodeName, Fact<MachineDetail>>,
+    /// The hypervisors that did not answer, each with the reason.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub silent_hypervisors: BTreeMap<String, String>,
+    /// The `systemUUID` that the kubelet of each Node has reported.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub system_uuids: BTreeMap<NodeName, String>,
 }
 
 impl Details {
@@ -55,13 +64,25 @@ impl Details {
     /// Merges the details of two providers. A fact about which they disagree becomes unknown.
     #[must_use]
     pub fn merged(self, other: Self) -> Self {
-        let Self { etcd_versions, dry_runs, enforces_policies, share_answers, risks } = self;
+        let Self {
+            etcd_versions,
+            dry_runs,
+            enforces_policies,
+            share_answers,
+            risks,
+            machines,
+            silent_hypervisors,
+            system_uuids,
+        } = self;
         Self {
             etcd_versions: without_conflicts(etcd_versions, other.etcd_versions),
             dry_runs: without_conflicts(dry_runs, other.dry_runs),
             enforces_policies: without_conflicts(enforces_policies, other.enforces_policies),
             share_answers: without_conflicts(share_answers, other.share_answers),
             risks: if risks == other.risks { risks } else { risks.xor(other.risks) },
+            machines: without_conflicts(machines, other.machines),
+            silent_hypervisors: silent_hypervisors.into_iter().chain(other.silent_hypervisors).collect(),
+            system_uuids: without_conflicts(system_uuids, other.system_uuids),
         }
     }
 }

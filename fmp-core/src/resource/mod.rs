@@ -15,6 +15,7 @@ mod machine;
 mod node_object;
 mod object;
 mod package;
+mod request;
 mod trust;
 mod unit;
 mod volume;
@@ -33,6 +34,7 @@ pub use node_object::{
 };
 pub use object::Object;
 pub use package::{Package, PackageFile, PackageSource};
+pub use request::{DATA_DISK_SERIAL, MachinePlace, MachineRequest, MachineSizes, PLACE_LABEL};
 use serde::{Deserialize, Serialize};
 pub use trust::{Holding, Trust};
 pub use unit::{Check, Effect, Input, Unit};

@@ -13,7 +13,7 @@ use crate::{
 
 /// Adds these resources to the recipe of `role`.
 pub(super) fn add(recipe: &mut Recipe<'_>, common: &Common<'_>, role: Role) {
-    if common.spec.environment.makes_machines() {
+    if common.spec.makes_machines() {
         recipe.add_shared(key::MACHINE, Resource::Machine);
         // All other resources of the host need the cluster's id, and so they also come after the machine.
         recipe.needs(&key::trust(Holding::ClusterId), key::MACHINE);

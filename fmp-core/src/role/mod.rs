@@ -227,7 +227,7 @@ fn build(
             Err(why) => {
                 // A machine that is switched off does not answer either. The environment starts it as a step for this
                 // resource.
-                if spec.environment.makes_machines() {
+                if spec.makes_machines() {
                     builder.add(ResourceId::node(name, key::MACHINE), Resource::Machine);
                 }
                 waiting.push((name.clone(), why));

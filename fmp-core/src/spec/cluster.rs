@@ -1,4 +1,4 @@
-//! `[cluster]` and `[environment]`: the cluster's version and profile, and where its machines come from.
+//! `[cluster]`: the cluster's version and profile.
 
 use serde::{Deserialize, Serialize};
 use strum::{VariantArray, VariantNames};
@@ -7,12 +7,13 @@ use toml::Spanned;
 use super::{
     decode::Section,
     forms::{NAME, TEXT, VERSION},
+    hypervisors::Kind,
     key::{Change, Key, Presence, Table, Type, Word},
     problem::{Code, Problem, Sink},
 };
 use crate::{
     KubeVersion,
-    profile::{KubeMinor, Machines, Profile, ProfileError, Profiles},
+    profile::{KubeMinor, Profile, ProfileError, Profiles},
     role::minor,
 };
 
@@ -72,26 +73,17 @@ impl Environment {
         }
     }
 
-    /// Whether FMP creates the machines in this environment.
+    /// Whether this environment itself creates machines. [`Spec::makes_machines`](super::Spec::makes_machines) also knows of
+    /// hypervisors.
     pub const fn makes_machines(self) -> bool {
         match self {
             Self::Ssh => false,
             Self::Local | Self::Sim => true,
         }
     }
-
-    /// The name of the profile that applies if `cluster.toml` names none.
-    const fn usual_profile(self) -> &'static str {
-        if self.makes_machines() { "local" } else { "fmp-23.12" }
-    }
-
-    /// The kind of machines that applies if `cluster.toml` names none.
-    pub(super) const fn usual_machines(self) -> Machines {
-        if self.makes_machines() { Machines::Virtual } else { Machines::BareMetal }
-    }
 }
 
-pub(super) const TABLES: &[Table] = &[CLUSTER, ENVIRONMENT];
+pub(super) const TABLES: &[Table] = &[CLUSTER];
 
 const CLUSTER: Table = Table {
     path: "cluster",
@@ -133,7 +125,9 @@ const CLUSTER: Table = Table {
         Key {
             name: "profile",
             takes: TEXT,
-            presence: Presence::Optional("`fmp-23.12` for machines reached by SSH, otherwise `local`"),
+            presence: Presence::Optional(
+                "`fmp-23.12` for existing machines, `general` on hypervisors, otherwise `local`",
+            ),
             only_for: &[],
             example: "\"general\"",
             change: Change::Depends(&[("each value that differs", Change::Rolling("see [Profiles](#profiles)"))]),
@@ -144,7 +138,7 @@ const CLUSTER: Table = Table {
         Key {
             name: "machines",
             takes: Type::Choice(&[Word { word: "virtual", about: "" }, Word { word: "bare-metal", about: "" }]),
-            presence: Presence::Optional("`bare-metal` for machines reached by SSH, otherwise `virtual`"),
+            presence: Presence::Optional("`bare-metal` for existing machines, otherwise `virtual`"),
             only_for: &[],
             example: "\"virtual\"",
             change: Change::Free("only `fmp check` reads it"),
@@ -164,27 +158,17 @@ const CLUSTER: Table = Table {
                     have a directory of their own, and `groups-claim` needs a `groups-prefix`. Without this key a \
                     cluster keeps the defaults of the first release.",
         },
+        Key {
+            name: "plan-format",
+            takes: Type::Number { least: 1, most: 2 },
+            presence: Presence::Default("1"),
+            only_for: &[],
+            example: "2",
+            change: Change::Free("only `fmp plan` reads it"),
+            about: "The [format](PLAN_FORMAT.md) in which `fmp plan` writes text and JSON without `--format-version`. \
+                    `fmp init` writes 2.",
+        },
     ],
-};
-
-const ENVIRONMENT: Table = Table {
-    path: "environment",
-    required: true,
-    about: "Where the machines come from.",
-    example: "[environment]\nkind = \"ssh\"\n",
-    keys: &[Key {
-        name: "kind",
-        takes: Type::Choice(&[
-            Word { word: "local", about: "FMP creates systemd-nspawn machines on this computer" },
-            Word { word: "sim", about: "a simulated cluster, kept in a file beside this one; no machine is touched" },
-            Word { word: "ssh", about: "existing machines, reached by SSH" },
-        ]),
-        presence: Presence::Required,
-        only_for: &[],
-        example: "\"ssh\"",
-        change: Change::Free("FMP looks for the machines elsewhere and leaves those of before as they are"),
-        about: "Who provides the machines.",
-    }],
 };
 
 /// Loads the profile that `cluster.toml` names as `name`. Without a name the default profile of `environment` is
@@ -192,7 +176,7 @@ const ENVIRONMENT: Table = Table {
 pub(super) fn profile(
     sink: &Sink,
     name: Option<&Spanned<String>>,
-    environment: Environment,
+    environment: Kind,
     profiles: &Profiles,
 ) -> Option<Profile> {
     let usual = environment.usual_profile();
@@ -217,6 +201,11 @@ pub(super) fn settings(section: &Section<'_>) -> Option<SettingsVersion> {
         2 => SettingsVersion::V2,
         _ => SettingsVersion::V3,
     })
+}
+
+/// Checks the format of plans. The cluster does not depend on it, so it is in [`Spec::values`](super::Spec::values) only.
+pub(super) fn check_plan_format(section: &Section<'_>) {
+    let _: Option<Spanned<u8>> = section.number("plan-format");
 }
 
 /// Reports a problem if `profile` does not allow this version of Kubernetes.

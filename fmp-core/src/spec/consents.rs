@@ -39,6 +39,10 @@ const CONSENTS: &[Word] = &[
         word: "delete KIND/NAMESPACE/NAME",
         about: "an API object that is in no file any more is deleted, with all its data",
     },
+    Word {
+        word: "delete-machine NODE",
+        about: "`fmp machines delete` and `fmp destroy` may delete the virtual machine that FMP made for this node, with its disks",
+    },
     Word { word: "destroyed NODE", about: "its machine is gone for good, and its data with it" },
     Word {
         word: "evict NODE",

@@ -93,6 +93,11 @@ impl<'t> Section<'t> {
         }
     }
 
+    /// The table's place, unless the file lacks the table or has a value of another type there.
+    pub(super) fn place_as_table(&self) -> Option<Range<usize>> {
+        matches!(self.body, Body::Table(_)).then(|| self.place.clone())
+    }
+
     /// Reads the value of the key `name` with `read`. If the key is not written, its default value is returned, with
     /// the table's place. Returns `None` if the value is wrong, if a required key is missing, or if an optional key is
     /// not written.

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, fmt::Write as _};
 use toml::{Spanned, de::DeTable};
 
 use super::{
-    Beside, Environment, Spec,
+    Beside, Spec,
     apiserver::{self, RawApiserver},
     apps_entrance::RawApps,
     backup::{self, Backups},
@@ -18,6 +18,7 @@ use super::{
     decode::Section,
     entrances::{self, Entrances},
     groups::{self, RawGroups},
+    hypervisors::{self, Kind, RawEnvironment},
     images::{self, ImageSource},
     key::Table,
     maintenance::{self, RawMaintenance},
@@ -32,11 +33,12 @@ use super::{
     rotation::{self, Keys},
     storage::{self, RawStorage},
     values,
+    vm_checks::Surroundings,
 };
 use crate::{
     Digest, KubeVersion, NodeName,
     node::Role,
-    profile::{Machines, Profiles},
+    profile::{Machines, Profile, Profiles},
     tree::Tree,
 };
 
@@ -44,6 +46,7 @@ use crate::{
 pub(super) const SECTIONS: &[&[Table]] = &[
     consents::TABLES,
     cluster::TABLES,
+    hypervisors::TABLES,
     network::TABLES,
     nodes::TABLES,
     groups::TABLES,
@@ -67,7 +70,7 @@ pub(super) struct Raw {
     kubernetes: Option<Spanned<KubeVersion>>,
     machines: Option<Spanned<Machines>>,
     settings: Option<SettingsVersion>,
-    environment: Option<Spanned<Environment>>,
+    environment: RawEnvironment,
     pub(super) network: RawNetwork,
     pub(super) entrances: Entrances,
     pub(super) components: RawComponents,
@@ -99,6 +102,7 @@ impl Raw {
 pub(super) fn decode(sink: &Sink, table: &Spanned<DeTable<'_>>) -> Raw {
     let root = Section::root(sink, table);
     let cluster = root.section("cluster");
+    cluster::check_plan_format(&cluster);
     let (nodes, is_complete) = nodes::decode(&root.section("nodes"));
     Raw {
         name: cluster.value("name", values::label_name),
@@ -106,7 +110,7 @@ pub(super) fn decode(sink: &Sink, table: &Spanned<DeTable<'_>>) -> Raw {
         kubernetes: cluster.value("kubernetes", values::version),
         machines: cluster.choice("machines"),
         settings: cluster::settings(&cluster),
-        environment: root.section("environment").choice("kind"),
+        environment: RawEnvironment::decode(&root.section("environment")),
         network: RawNetwork::decode(&root.section("network")),
         entrances: entrances::decode(&root.section("entrance")),
         components: components::decode(&root.section("components")),
@@ -129,21 +133,9 @@ pub(super) fn decode(sink: &Sink, table: &Spanned<DeTable<'_>>) -> Raw {
 
 /// Compares the sections with each other, adds defaults and builds the specification. Returns `None` if there is any
 /// problem with a value.
-pub(super) fn resolve(sink: &Sink, raw: Raw, profiles: &Profiles, beside: &Beside) -> Option<Spec> {
-    let environment = raw.environment.as_ref().map(|kind| *kind.get_ref());
-    let profile = environment.and_then(|kind| cluster::profile(sink, raw.profile.as_ref(), kind, profiles));
-    let machines = raw.machines.as_ref().map(|kind| *kind.get_ref());
-    let machines = machines.or_else(|| environment.map(Environment::usual_machines));
-    if let (Some(profile), Some(version)) = (&profile, &raw.kubernetes) {
-        cluster::check_version(sink, profile, version);
-    }
-    node_checks::check(sink, &raw.nodes, &raw.retired);
-    if let Some(environment) = environment {
-        node_checks::check_machines(sink, &raw, environment);
-    }
-    if raw.is_complete {
-        node_checks::check_count(sink, &raw, profile.as_ref(), machines);
-    }
+pub(super) fn resolve(sink: &Sink, mut raw: Raw, profiles: &Profiles, beside: &Beside) -> Option<Spec> {
+    let (profile, machines) = resolve_machines(sink, &mut raw, profiles);
+    let hypervisors = raw.environment.hypervisors(sink);
     let version = raw.kubernetes.as_ref().map(|version| *version.get_ref());
     raw.groups.check(sink, &raw.nodes, version);
     raw.apiserver.check(sink, version, raw.settings);
@@ -170,7 +162,10 @@ pub(super) fn resolve(sink: &Sink, raw: Raw, profiles: &Profiles, beside: &Besid
         earlier_kubelets: None,
         maintenance,
         profile: profile?,
-        environment: environment?,
+        environment: raw.environment.environment()?,
+        hypervisors,
+        simulates_servers: raw.environment.simulates_servers(),
+        has_own_environment: false,
         machines: machines?,
         settings: raw.settings?,
         network: network?,
@@ -197,6 +192,28 @@ pub(super) fn resolve(sink: &Sink, raw: Raw, profiles: &Profiles, beside: &Besid
     Some(spec)
 }
 
+/// Compares the nodes with each other, with the environment and with the profile. Returns the profile and the kind of machines.
+fn resolve_machines(sink: &Sink, raw: &mut Raw, profiles: &Profiles) -> (Option<Profile>, Option<Machines>) {
+    let environment = raw.environment.kind();
+    let profile = environment.and_then(|kind| cluster::profile(sink, raw.profile.as_ref(), kind, profiles));
+    let machines = raw.machines.as_ref().map(|kind| *kind.get_ref());
+    let machines = machines.or_else(|| environment.map(Kind::usual_machines));
+    if let (Some(profile), Some(version)) = (&profile, &raw.kubernetes) {
+        cluster::check_version(sink, profile, version);
+    }
+    node_checks::check(sink, &raw.nodes, &raw.retired);
+    if let Some(environment) = environment {
+        node_checks::check_machines(sink, raw, environment);
+    }
+    if raw.is_complete {
+        node_checks::check_count(sink, raw, profile.as_ref(), machines);
+    }
+    let (environment, consents) = (&raw.environment, &raw.consents);
+    Surroundings { sink, environment, profile: profile.as_ref().zip(machines), consents }
+        .resolve(&mut raw.nodes, &mut raw.retired);
+    (profile, machines)
+}
+
 /// The digest of everything in `spec` except the field `digest` itself.
 ///
 /// The digest is computed from a text with one fact on each line. No value contains a line break, so two different
@@ -212,6 +229,9 @@ fn digest(spec: &Spec) -> Digest {
         maintenance,
         profile,
         environment,
+        hypervisors,
+        simulates_servers,
+        has_own_environment: _,
         machines,
         settings,
         network,
@@ -238,6 +258,10 @@ fn digest(spec: &Spec) -> Digest {
     let mut text = format!("name {name}\nkubernetes {kubernetes}\nprofile {} {}\n", profile.name, profile.digest);
     spec.profile_of_vms().into_iter().for_each(|vm| _ = writeln!(text, "profile.vm {} {}", vm.name, vm.digest));
     _ = writeln!(text, "environment {}\nmachines {machines}", environment.as_str());
+    hypervisors.iter().for_each(|hypervisors| hypervisors.write_for_digest(&mut text));
+    if *simulates_servers {
+        text.push_str("environment servers\n");
+    }
     settings.write_for_digest(&mut text);
     network.write_for_digest(&mut text);
     if *enforces_policies {

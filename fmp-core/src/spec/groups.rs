@@ -9,7 +9,8 @@ use super::{
     forms::{LABEL, RUNTIME, TAINTS},
     key::{Change, Key, Presence, Table},
     kubelet::{self, Fields},
-    nodes::{self, RawNode},
+    labels,
+    nodes::RawNode,
     problem::{Code, Problem, Sink},
     suggest::{self, closest},
     values,
@@ -122,7 +123,7 @@ pub(super) struct RawGroups {
 pub(super) fn decode(groups: &Section<'_>, kubelet: &Section<'_>) -> RawGroups {
     let read = |(name, section): (Spanned<&str>, Section<'_>)| {
         let group = RawGroup {
-            labels: nodes::labels(&section.section("labels")),
+            labels: labels::decode(&section.section("labels")),
             taints: section.value("taints", taints).map(Spanned::into_inner).unwrap_or_default(),
             kubelet: kubelet::decode(&section.section("kubelet")),
             runtimes: runtimes(&section.section("runtimes")),
@@ -208,7 +209,7 @@ fn taint(written: &Spanned<String>) -> Read<String> {
     let bad = |message: String| Problem::new(Code::BadLabel, message, written.span(), "not a taint of yours");
     let (rest, effect) = text.rsplit_once(':').unwrap_or((text, ""));
     let (key, value) = rest.split_once('=').unwrap_or((rest, ""));
-    if !EFFECTS.contains(&effect) || !nodes::is_label_key(key) || !nodes::is_label_word(value) {
+    if !EFFECTS.contains(&effect) || !labels::is_label_key(key) || !labels::is_label_word(value) {
         let help =
             "write `KEY=VALUE:EFFECT` or `KEY:EFFECT`; the effect is `NoSchedule`, `PreferNoSchedule` or `NoExecute`";
         return Err(bad(format!("`{text}` is not a taint")).help(help));

@@ -13,8 +13,6 @@ use crate::profile;
 pub const RESERVED: &[(&str, &str)] = &[
     ("rotate", "the rotation of authorities and keys"),
     ("environment.kind = \"incus\"", "machines that Incus creates"),
-    ("environment.kind = \"libvirt\"", "machines that libvirt creates"),
-    ("environment.kind = \"proxmox\"", "machines that Proxmox creates"),
 ];
 
 /// All tables of `cluster.toml`, in the order in which the reference page shows them.

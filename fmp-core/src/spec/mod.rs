@@ -10,6 +10,7 @@ mod apiserver_flags;
 mod apiserver_values;
 mod apps_entrance;
 mod backup;
+mod bmc;
 mod cluster;
 mod components;
 mod consents;
@@ -20,12 +21,14 @@ mod file;
 mod forms;
 mod gates;
 mod groups;
+mod hypervisors;
 mod images;
 mod key;
 pub mod keys;
 mod kubelet;
 mod kubelet_fields;
 mod kubelet_values;
+mod labels;
 mod maintenance;
 mod manifests;
 mod network;
@@ -41,6 +44,8 @@ mod suggest;
 #[cfg(test)]
 mod tests;
 mod values;
+mod vm;
+mod vm_checks;
 mod window;
 
 use std::{
@@ -57,8 +62,10 @@ pub use self::{
     apiserver::Apiserver,
     apps_entrance::{AppsAddress, AppsBalancer, AppsEntrance},
     backup::{BackupInterval, BackupStorage, Backups},
+    bmc::Bmc,
     cluster::{Environment, SettingsVersion},
     components::*,
+    hypervisors::{HypervisorApi, Hypervisors, Libvirt, Proxmox},
     images::{IMAGES_PORT, ImageSource, Mirror},
     maintenance::Maintenance,
     manifests::Bundled,
@@ -70,6 +77,7 @@ pub use self::{
     proxy::Proxy,
     rotation::{KeySet, Keys},
     storage::Storage,
+    vm::{NodeVm, VmSettings},
     window::Window,
 };
 pub(crate) use self::{
@@ -270,8 +278,15 @@ pub struct Spec {
     pub maintenance: Maintenance,
     /// The requirements for hosts, and the settings of programs on the hosts.
     pub profile: Profile,
-    /// Where the machines of the cluster come from.
+    /// Where the machines of the cluster come from. Machines on hypervisors count as [`Environment::Ssh`], and every simulated
+    /// cluster as [`Environment::Sim`].
     pub environment: Environment,
+    /// The hypervisors that provision the machines, if the cluster has any.
+    pub hypervisors: Option<Hypervisors>,
+    /// Whether the machines of a simulated cluster are servers that already exist.
+    pub simulates_servers: bool,
+    /// Whether a program that embeds FMP creates the machines with an environment of its own. No key sets it.
+    pub has_own_environment: bool,
     /// Whether the machines are virtual or physical. Profiles can have different requirements for each.
     pub machines: Machines,
     /// Which settings programs on the hosts get by default.

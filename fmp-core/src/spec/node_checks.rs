@@ -9,8 +9,9 @@ use std::{
 use toml::Spanned;
 
 use super::{
-    Environment,
+    bmc,
     file::Raw,
+    hypervisors::Kind,
     nodes::RawNode,
     problem::{Code, Problem, Sink},
 };
@@ -117,18 +118,19 @@ fn check_network_addresses(sink: &Sink, nodes: &BTreeMap<NodeName, RawNode>) {
 }
 
 /// Reports nodes whose kind of machine the environment can't create.
-pub(super) fn check_machines(sink: &Sink, raw: &Raw, environment: Environment) {
+pub(super) fn check_machines(sink: &Sink, raw: &Raw, environment: Kind) {
+    bmc::check(sink, environment, raw.nodes.iter().chain(&raw.retired));
     for (name, node) in raw.nodes.iter().chain(&raw.retired) {
         let Some(kind) = &node.keys.machine else { continue };
         match environment {
-            Environment::Ssh | Environment::Sim => {
+            Kind::Ssh | Kind::Sim | Kind::Libvirt | Kind::Proxmox => {
                 let environment = environment.as_str();
                 let message =
                     format!("`machine` is not used with `environment.kind = \"{environment}\"`, only with `local`");
                 sink.note(Problem::new(Code::UnusedKey, message, kind.span(), "not used").help("remove the key"));
             }
-            Environment::Local if *kind.get_ref() == MachineKind::Vm => check_vm(sink, name, node, kind),
-            Environment::Local => {}
+            Kind::Local if *kind.get_ref() == MachineKind::Vm => check_vm(sink, name, node, kind),
+            Kind::Local => {}
         }
     }
 }

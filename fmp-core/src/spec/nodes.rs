@@ -8,20 +8,22 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use toml::{Spanned, de::DeValue};
+use toml::Spanned;
 
 use super::{
-    decode::{Section, Value, declare_keys, wrong_type},
+    bmc::{self, Bmc, RawBmc},
+    decode::{Section, declare_keys},
     forms::{ADDRESS, DISK, DISKS, HOST, HOST_KEY, IDENTITY, JUMP, LABEL, NAME, PORT, USER},
     groups::{RawGroup, RawGroups},
     key::{Change, Key, Presence, Table, Type, Word},
     problem::{Code, Problem},
     values,
+    vm::{self, NodeVm, RawNodeVm},
 };
 use crate::{
     NodeName,
     node::{MachineKind, Role},
-    resource::{Serial, VirtualMachine},
+    resource::{PLACE_LABEL, Serial, VirtualMachine},
     tree::Tree,
 };
 
@@ -54,6 +56,10 @@ pub struct Node {
     pub disks: BTreeSet<String>,
     /// Whether FMP extends the logical volume of the root file system to the size that the profile requires.
     pub grows_root: bool,
+    /// The node's virtual machine. Every node has one if the cluster has hypervisors.
+    pub vm: Option<NodeVm>,
+    /// The BMC of the node's server.
+    pub bmc: Option<Bmc>,
 }
 
 /// How FMP connects to a node by SSH.
@@ -116,6 +122,8 @@ impl Node {
             machine,
             disks,
             grows_root,
+            vm,
+            bmc,
         } = self;
         let SshTarget { host, port, user, host_key, identity } = ssh;
         _ = writeln!(text, "node {name} {role} {address}\nssh {user}@{host} {port}");
@@ -126,6 +134,8 @@ impl Node {
             MachineKind::Container => {}
             MachineKind::Vm => _ = writeln!(text, "machine {}", machine.as_str()),
         }
+        vm.iter().for_each(|vm| vm.write_for_digest(text));
+        bmc.iter().for_each(|bmc| bmc.write_for_digest(text));
         disks.iter().for_each(|disk| _ = writeln!(text, "disk {disk}"));
         if *grows_root {
             text.push_str("grow-root\n");
@@ -143,10 +153,14 @@ impl Node {
 pub(super) const TABLES: &[Table] = &[
     NODE,
     SSH,
+    vm::OF_NODE,
+    bmc::TABLE,
     STORAGE,
     LABELS,
     RETIRED,
     Table { path: "retired.NAME.ssh", ..SSH },
+    Table { path: "retired.NAME.vm", ..vm::OF_NODE },
+    Table { path: "retired.NAME.bmc", ..bmc::TABLE },
     Table { path: "retired.NAME.storage", ..STORAGE },
     Table { path: "retired.NAME.labels", ..LABELS },
 ];
@@ -416,6 +430,8 @@ pub(super) struct RawNode {
     pub(super) place: Range<usize>,
     pub(super) keys: NodeKeys,
     pub(super) ssh: SshKeys,
+    pub(super) vm: RawNodeVm,
+    pub(super) bmc: RawBmc,
     labels: BTreeMap<String, String>,
     /// The place of the node's table `labels`, if there is one.
     pub(super) labelled: Option<Range<usize>>,
@@ -441,6 +457,9 @@ impl RawNode {
             if role.is_of_kubernetes() { groups.of_node(self.keys.group.as_ref()) } else { RawGroup::default() };
         let mut labels = group.labels;
         labels.extend(self.labels);
+        let vm = self.vm.resolved;
+        labels
+            .extend(vm.iter().filter(|_| role.is_of_kubernetes()).map(|vm| (PLACE_LABEL.to_owned(), vm.place.label())));
         let address = self.keys.address?.into_inner();
         let ssh = SshTarget {
             host: self.ssh.host.map_or_else(|| address.to_string(), Spanned::into_inner),
@@ -467,6 +486,8 @@ impl RawNode {
             machine: self.keys.machine.map_or(MachineKind::Container, Spanned::into_inner),
             disks: self.disks.into_iter().map(Spanned::into_inner).collect(),
             grows_root: self.grows_root,
+            vm,
+            bmc: self.bmc.resolved(),
         })
     }
 }
@@ -518,7 +539,9 @@ fn node(name: &Spanned<&str>, section: &Section<'_>) -> RawNode {
         place: name.span(),
         keys: NodeKeys::decode(section),
         ssh: SshKeys::decode(&ssh),
-        labels: self::labels(&labels),
+        vm: RawNodeVm::decode(&section.section("vm")),
+        bmc: RawBmc::decode(&section.section("bmc")),
+        labels: super::labels::decode(&labels),
         labelled: labels.place_in_file(),
         has_port: has("port"),
         has_user: has("user"),
@@ -533,54 +556,4 @@ fn disks(section: &Section<'_>) -> Vec<Spanned<String>> {
     };
     section.note_unused("disk", "`disks` is written, too", "remove one of the two keys");
     disks.into_inner()
-}
-
-pub(super) fn labels(section: &Section<'_>) -> BTreeMap<String, String> {
-    let read = |(key, value): (Spanned<&str>, &Value<'_>)| {
-        let key = section.sink.value_or_report(label_key(&key));
-        let value = section.sink.value_or_report(label_value(value));
-        key.zip(value)
-    };
-    section.entries().filter_map(read).collect()
-}
-
-/// Reads a label's key: a name, which may have a DNS name and `/` before it
-/// ([syntax](https://kubernetes.io/docs/concepts/overview/working-with-objects/labels/#syntax-and-character-set)).
-fn label_key(key: &Spanned<&str>) -> Result<String, Problem> {
-    let text = *key.get_ref();
-    let bad = |message: String| Problem::new(Code::BadLabel, message, key.span(), "not a label's key");
-    if text.starts_with("node-role.kubernetes.io/") {
-        return Err(
-            bad(format!("FMP sets the label `{text}` itself")).help("remove it: it follows from the node's `role`")
-        );
-    }
-    if is_label_key(text) {
-        return Ok(text.to_owned());
-    }
-    let help = "write at most 63 of A-Z, a-z, 0-9, `-`, `_` and `.`, with a letter or digit at both ends; \
-                a DNS name and `/` may come first";
-    Err(bad(format!("`{text}` is not a label's key")).help(help))
-}
-
-fn label_value(value: &Value<'_>) -> Result<String, Problem> {
-    let DeValue::String(text) = value.get_ref() else { return Err(wrong_type(value, "a text")) };
-    if is_label_word(text) {
-        return Ok(text.clone().into_owned());
-    }
-    let help = "write at most 63 of A-Z, a-z, 0-9, `-`, `_` and `.`, with a letter or digit at both ends, or nothing";
-    let message = format!("`{}` is not a label's value", text.escape_default());
-    Err(Problem::new(Code::BadLabel, message, value.span(), "not a label's value").help(help))
-}
-
-/// Whether `text` can be the key of a label or of a taint.
-pub(super) fn is_label_key(text: &str) -> bool {
-    let (prefix, name) = text.split_once('/').map_or((None, text), |(prefix, name)| (Some(prefix), name));
-    prefix.is_none_or(values::is_domain) && !name.is_empty() && is_label_word(name)
-}
-
-pub(super) fn is_label_word(text: &str) -> bool {
-    let edge = |c: Option<u8>| c.is_none_or(|c| c.is_ascii_alphanumeric());
-    let bytes = text.as_bytes();
-    let inner = bytes.iter().all(|c| c.is_ascii_alphanumeric() || b"-_.".contains(c));
-    inner && bytes.len() <= 63 && edge(bytes.first().copied()) && edge(bytes.last().copied())
 }

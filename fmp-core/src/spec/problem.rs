@@ -74,7 +74,7 @@ pub enum Code {
     BadLabel,
     /// A text is not the stable name of a whole disk.
     BadDisk,
-    /// A node with this role can't have this kind of machine.
+    /// A node can't have this machine: its kind, place or network is wrong.
     BadMachine,
     /// A directory can't be a mount point for data.
     BadMount,

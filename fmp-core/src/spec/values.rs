@@ -11,7 +11,7 @@ use super::{
     suggest::{self, closest},
 };
 use crate::{
-    KubeVersion, NodeName,
+    Digest, KubeVersion, NodeName,
     net::{BadCidr, Cidr},
     paths,
 };
@@ -242,8 +242,7 @@ pub(super) fn host(value: &Value<'_>) -> Read<String> {
 /// Reads a host with or without a port, such as `registry.example.org:5000`.
 pub(super) fn endpoint(value: &Value<'_>) -> Read<String> {
     let written = text(value)?;
-    let (name, port) = written.split_once(':').map_or((written.as_str(), None), |(name, port)| (name, Some(port)));
-    let good = is_domain(name) && port.is_none_or(|port| port.parse::<u16>().is_ok_and(|port| port > 0));
+    let good = is_server(&written);
     let help = "write a host name in lower case or an IPv4 address, and `:` and the port unless it is 443";
     let message = format!("`{written}` is not the address of a registry");
     if good { Ok(written) } else { Err(Problem::new(Code::BadName, message, value.span(), "").help(help)) }
@@ -361,7 +360,7 @@ pub(super) fn disks(value: &Value<'_>) -> Read<Vec<Spanned<String>>> {
     if disks.is_empty() { Err(empty_list(value, Code::BadDisk)) } else { Ok(disks) }
 }
 
-fn empty_list(value: &Value<'_>, code: Code) -> Problem {
+pub(super) fn empty_list(value: &Value<'_>, code: Code) -> Problem {
     Problem::new(code, "this list is empty", value.span(), "empty").help("add a value, or remove the key")
 }
 
@@ -429,6 +428,50 @@ pub(super) fn secret_reference(value: &Value<'_>) -> Read<String> {
     let named = ["file:", "env:"].iter().filter_map(|prefix| text.strip_prefix(prefix)).any(|rest| !rest.is_empty());
     // Any other text may be the secret itself, so messages don't show it.
     if named { Ok(text) } else { Err(inline_secret(value)) }
+}
+
+/// Reads the place of a file that is no secret: `file:PATH`.
+pub(super) fn file_reference(value: &Value<'_>) -> Read<String> {
+    let text = text(value)?;
+    if text.strip_prefix("file:").is_some_and(|path| !path.is_empty()) {
+        return Ok(text);
+    }
+    let help = "write `file:` and the path on this computer, relative to this file";
+    Err(Problem::new(Code::BadText, "this is not the place of a file", value.span(), "not `file:PATH`").help(help))
+}
+
+/// Reads a SHA-256 digest as `sha256sum` or `openssl` prints it, with or without `sha256:`.
+pub(super) fn sha256(value: &Value<'_>) -> Read<Digest> {
+    let text = text(value)?.to_ascii_lowercase();
+    let digits = ["sha256:", "sha256 fingerprint="].iter().find_map(|start| text.strip_prefix(start)).unwrap_or(&text);
+    Digest::from_hex(&digits.replace(':', "")).map_err(|_| {
+        Problem::new(Code::BadText, "this is not a SHA-256 digest", value.span(), "")
+            .help("write its 64 hexadecimal digits")
+    })
+}
+
+/// Reads the URL of a server to which FMP sends a secret. Returns the URL without its path, and the path without `/` at its end.
+pub(super) fn https_url(value: &Value<'_>) -> Read<(String, String)> {
+    let url = text(value)?;
+    if url.contains(['@', '?']) {
+        let problem =
+            Problem::new(Code::InlineSecret, "this URL must have no user and no query", value.span(), "not shown");
+        return Err(problem.help("write only the host, its port and the path").conceal(value.span()));
+    }
+    let rest = url.strip_prefix("https://").unwrap_or_default();
+    let (server, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+    let server = server.to_ascii_lowercase();
+    if is_server(&server) && path.chars().all(|c| c.is_ascii_graphic() && c != '#') {
+        return Ok((format!("https://{server}"), path.trim_end_matches('/').to_owned()));
+    }
+    let help = "write `https://`, a host name or an IPv4 address, and the port unless it is 443";
+    Err(Problem::new(Code::BadText, format!("`{url}` is not an HTTPS URL"), value.span(), "").help(help))
+}
+
+/// Whether `text` is a host in lower case, with or without a port.
+fn is_server(text: &str) -> bool {
+    let (name, port) = text.split_once(':').map_or((text, None), |(name, port)| (name, Some(port)));
+    is_domain(name) && port.is_none_or(|port| port.parse::<u16>().is_ok_and(|port| port > 0))
 }
 
 fn inline_secret(value: &Value<'_>) -> Problem {

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use fmp_core::{
     profile,
-    spec::keys::{Change, Form, Key, Presence, RESERVED, Table, Type, Word, tables},
+    spec::keys::{self, Change, Form, Key, Presence, RESERVED, Table, Type, Word, tables},
 };
 
 const HEAD: &str = r"# cluster.toml
@@ -131,6 +131,7 @@ fn change_description(change: &Change) -> String {
 fn value_description(key: &Key) -> String {
     let example = if key.example.contains('\\') { String::new() } else { format!(", such as `{}`", key.example) };
     match key.takes {
+        Type::Any if !keys::is_placeholder(key.name) => format!("text or list of texts{example}"),
         Type::Choice(words) => words.iter().map(|word| format!("`\"{}\"`", word.word)).collect::<Vec<_>>().join(", "),
         takes => format!("{}{example}", name(&takes)),
     }

@@ -1,14 +1,17 @@
-//! Concludes from the state of the mains that a cluster has no etcd and no API yet.
+//! Concludes from the state of the mains that a cluster has no etcd and no API yet, and from all facts that a machine is gone.
 //!
 //! FMP asks etcd and the API through programs on the mains, so before the first installation neither can answer. If every main
 //! is known to have no etcd data and no apiserver, etcd and the API are absent. If one main does not answer, they stay
 //! unknown.
+
+mod machines;
 
 use fmp_core::{
     observed::{Fact, Host, Observed},
     paths::unit::APISERVER,
 };
 
+pub use self::machines::weigh;
 use crate::Questions;
 
 /// Completes an observation after the answers of all providers were merged. etcd is absent if every main either does not exist

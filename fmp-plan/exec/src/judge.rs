@@ -72,7 +72,8 @@ pub const fn counts(age_ms: u64, awake_ms: u64) -> bool {
 pub fn judge(spec: &Spec, observed: &Observed, step: &Step, in_flight: &[&Step]) -> Judgement {
     if let (true, Some(node)) = (gives_birth(step), step.subject.node()) {
         // A machine that this run is creating can't have old data, so it need not answer.
-        let is_made = |step: &&&Step| matches!(step.action, Action::CreateMachine { .. });
+        let is_made =
+            |step: &&&Step| matches!(step.action, Action::CreateMachine { .. } | Action::ProvisionMachine { .. });
         let new = in_flight.iter().filter(is_made).filter_map(|step| step.subject.node()).collect();
         let permitted = match step.action {
             Action::ContinueEtcd { .. } => safety::permit_continuation(spec, observed, node, &new),

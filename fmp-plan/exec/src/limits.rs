@@ -23,7 +23,8 @@ pub const fn command_limit_ms(action: &Action) -> u64 {
         // Pods may take an hour to end.
         Action::DrainNode { .. } => 70 * MINUTE_MS,
         Action::Reboot { .. } => BOOT_LIMIT_MS + 5 * MINUTE_MS,
-        Action::PullImage { .. }
+        Action::ProvisionMachine { .. }
+        | Action::PullImage { .. }
         | Action::InstallPackages { .. }
         | Action::UpdatePackages { .. }
         | Action::MakeVolume { .. }

@@ -14,15 +14,15 @@ use async_trait::async_trait;
 use fmp_core::{
     Digest, KubeVersion, NodeName,
     check::{TrialResults, Trials},
-    observed::{DryRun, Fact, Machine, Observation, Observed, UpgradeRisks},
+    observed::{DryRun, Fact, Machine, MachineSurvey, Observation, Observed, UpgradeRisks},
     paths::{ENCRYPTION_KEYS, start_record, unit::APISERVER},
-    resource::{Check, Filesystem, Holding, KeyKind, Object, VirtualMachine},
+    resource::{Check, Filesystem, Holding, KeyKind, MachineRequest, Object, VirtualMachine},
 };
 use fmp_plan::{Step, step::Subject};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Failure,
+    Effect, Failure, FailureKind, Retry,
     canary::NodeCheck,
     lease::{Answer, Glance, LeaseRecord},
     run::earlier::Fenced,
@@ -131,11 +131,32 @@ pub trait LeaseStore: Send + Sync + fmt::Debug {
     async fn release(&self, record: &LeaseRecord);
 }
 
-/// Creates, starts, stops and deletes the machines of a cluster. Implement this trait to use Incus, libvirt or Redfish, for
-/// example.
+/// Creates, starts, stops and deletes the machines of a cluster. Implement this trait to use Incus or vSphere, for example.
 pub trait Environment: Send + Sync {
     /// Returns all machines of this cluster. A machine that is missing in the answer does not exist.
     fn machines(&self) -> Task<'_, Fact<BTreeMap<NodeName, Machine>>>;
+
+    /// Returns a fact for each machine, so that a hypervisor or BMC that does not answer leaves only its own machines unknown. If
+    /// the answer is not `None`, FMP uses it in place of [`machines`](Self::machines).
+    fn machines_in_detail(&self) -> Task<'_, Option<MachineSurvey>> {
+        Box::pin(async { None })
+    }
+
+    /// Creates a virtual machine from a cloud image, and waits until it answers with its lasting host key. A machine that an
+    /// earlier call left unfinished is finished, with the disks that it has. The result is stale if the node has a machine at
+    /// another place, or if a machine that FMP did not make has its name or id.
+    ///
+    /// # Errors
+    /// Returns why this failed, and whether the machine may exist in spite of this. By default it always fails.
+    fn provision<'a>(&'a self, node: &'a NodeName, _request: &'a MachineRequest) -> Task<'a, Result<Applied, Failure>> {
+        let kind = FailureKind::Other(format!("this environment can't provision a virtual machine for {node}"));
+        Box::pin(async { Err(Failure { effect: Effect::None, retry: Retry::Never, kind, source: None }) })
+    }
+
+    /// Returns the public SSH host keys that the environment has recorded for a machine, each as type and base64.
+    fn host_keys<'a>(&'a self, _node: &'a NodeName) -> Task<'a, Fact<Vec<String>>> {
+        Box::pin(async { Fact::Unknown("this environment records no host keys".to_owned()) })
+    }
 
     /// Creates and starts a machine, and waits until the machine answers. If `vm` is given, the machine is a virtual machine
     /// with these disks. An environment with only one kind of machine never gets a `vm`. An address that another machine has is
@@ -150,13 +171,14 @@ pub trait Environment: Send + Sync {
         vm: Option<&'a VirtualMachine>,
     ) -> Task<'a, Result<Applied, Failure>>;
 
-    /// Switches a machine on or off. To switch a machine off means to cut its power.
+    /// Switches a machine on or off. To switch a machine off means to cut its power. A hypervisor also stops starting
+    /// the machine by itself, until it is switched on again.
     ///
     /// # Errors
     /// Returns why this failed, and whether the machine may have been switched in spite of this.
     fn power<'a>(&'a self, node: &'a NodeName, want: Power) -> Task<'a, Result<Applied, Failure>>;
 
-    /// Deletes a machine with all its data.
+    /// Deletes a machine with all its data. The result is stale for a machine that FMP did not make.
     ///
     /// # Errors
     /// Returns why the deletion failed, and whether the machine may be gone in spite of this.

@@ -2,7 +2,7 @@
 //!
 //! Usage: `cargo run -p fmp-sim --example soak -- [KIND] SECONDS [FIRST_SEED [HOW_MANY]]`. KIND is `all`, `installs` (only
 //! installations of three mains and four work nodes, each with at least one fault), `day-two`, `upkeep`, `data-loss`,
-//! `rotation`, `minors`, `route`, `reboots` or `combined`.
+//! `rotation`, `minors`, `route`, `reboots`, `combined` or `hypervisors`.
 #![expect(clippy::disallowed_methods, clippy::print_stdout, reason = "a program that takes the time and tells")]
 
 use std::{
@@ -36,7 +36,7 @@ struct Totals {
 }
 
 /// The kinds of seeds, each with its deck.
-const KINDS: [(&str, Deck); 10] = [
+const KINDS: [(&str, Deck); 11] = [
     ("all", Deck::First),
     ("installs", Deck::First),
     ("day-two", Deck::DayTwo),
@@ -47,6 +47,7 @@ const KINDS: [(&str, Deck); 10] = [
     ("route", Deck::Route),
     ("reboots", Deck::Reboots),
     ("combined", Deck::Combined),
+    ("hypervisors", Deck::Hypervisors),
 ];
 
 /// Whether a seed installs three mains and four work nodes on machines without a cluster. Every seed has at least one fault.

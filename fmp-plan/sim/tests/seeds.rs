@@ -44,6 +44,9 @@ const REBOOTS_SEEDS: u64 = 30;
 /// How many seeds each test run plays in which features are combined.
 const COMBINED_SEEDS: u64 = 16;
 
+/// How many seeds each test run plays with hypervisors and BMCs.
+const HYPERVISORS_SEEDS: u64 = 24;
+
 /// Seeds of the first deck that once violated an invariant. They stay in this list after the cause was fixed:
 ///
 /// - 117: The API had already given up a node that was cut off, but the node's own pods continued. A restart there takes
@@ -171,6 +174,11 @@ fn no_fault_during_updates_and_reboots_breaks_an_invariant() {
 #[test]
 fn no_combination_of_features_breaks_an_invariant() {
     check(Deck::Combined, COMBINED_SEEDS);
+}
+
+#[test]
+fn no_silent_hypervisor_costs_a_member_or_makes_a_second_machine() {
+    check(Deck::Hypervisors, HYPERVISORS_SEEDS);
 }
 
 /// Plays the first seed of each kind without faults, and checks which steps are done.

@@ -126,7 +126,7 @@ impl Action {
         let one = || Description { parts: 1, ..Description::default() };
         let of_etcd = || Description { place: Place::Etcd, disrupts: Disrupts::Membership, ..one() };
         match self {
-            Self::CreateMachine { .. } | Self::StartMachine => {
+            Self::CreateMachine { .. } | Self::ProvisionMachine { .. } | Self::StartMachine => {
                 Description { place: Place::Machine, awaits: Awaits::Machine, changes: vec![Change::Machine], ..one() }
             }
             Self::EstablishTrust { items } => {
@@ -301,6 +301,7 @@ impl ActionKind {
         // strum also derives a conversion, but a `const fn` of a program can't call that one.
         match action {
             Action::CreateMachine { .. } => Self::CreateMachine,
+            Action::ProvisionMachine { .. } => Self::ProvisionMachine,
             Action::StartMachine => Self::StartMachine,
             Action::EstablishTrust { .. } => Self::EstablishTrust,
             Action::Upload { .. } => Self::Upload,

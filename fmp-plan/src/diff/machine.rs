@@ -10,7 +10,7 @@ use fmp_core::{
     spec::Node,
 };
 
-use super::{Delta, HostView, Sides, Task, Work};
+use super::{Delta, HostView, Sides, Task, Work, provisioning};
 use crate::{
     action::Action,
     fact::FactKey,
@@ -27,6 +27,10 @@ pub(super) fn delta(sides: Sides<'_>, host: &HostView<'_>) -> Delta {
         Fact::Known(machines) => machines.get(host.name),
         Fact::Absent => None,
     };
+    let consent = match provisioning::check_place(sides, host.name, node) {
+        Ok(consent) => consent,
+        Err(until) => return Delta::Blocked { until },
+    };
     match machine {
         Some(machine) if has_other_kind(machine, node) => Delta::blocked(format!(
             "its machine is made as `machine = \"{}\"`: it was made as another one, and none becomes another; write what it \
@@ -39,6 +43,9 @@ pub(super) fn delta(sides: Sides<'_>, host: &HostView<'_>) -> Delta {
             Delta::from(Work::new(Verb::Update, Task::One(Action::StartMachine), facts).with_reasons([Reason::Off]))
         }
         None if let Some(until) = obstacle_of_used_address(sides, host.name, node) => Delta::Blocked { until },
+        None if sides.spec.hypervisors.is_some() => {
+            Delta::from(provisioning::work(sides, host, node).map(|work| Some(work.with_consents(consent))))
+        }
         None => {
             let action = Action::CreateMachine { address: node.address, vm: node.virtual_machine() };
             Delta::from(Work::new(Verb::Create, Task::One(action), facts))
@@ -46,10 +53,11 @@ pub(super) fn delta(sides: Sides<'_>, host: &HostView<'_>) -> Delta {
     }
 }
 
-/// Returns whether a node has no machine, and none can be made for it now. Then it gets no Node either.
+/// Returns whether a node has no machine, and none can be made for it now. Then it gets no Node either. On hypervisors the Node
+/// of any blocked machine stays as it is, because its label says where the machine was.
 pub(super) fn is_refused(sides: Sides<'_>, host: &HostView<'_>) -> bool {
-    let is_missing = sides.spec.environment.makes_machines() && matches!(host.state, Fact::Absent);
-    is_missing && matches!(delta(sides, host), Delta::Blocked { .. })
+    let is_missing = sides.spec.makes_machines() && matches!(host.state, Fact::Absent);
+    (is_missing || sides.spec.hypervisors.is_some()) && matches!(delta(sides, host), Delta::Blocked { .. })
 }
 
 /// Returns whether a machine was created as another kind (container or virtual machine) than `cluster.toml` wants.
@@ -103,12 +111,17 @@ fn owner_of_address<'a>(sides: Sides<'a>, name: &NodeName, node: &Node) -> Optio
         if let Some(host) = observed.host(other) {
             return host.facts.addresses.contains(&node.address);
         }
+        if let Some(address) = sides.release.machines.machine(other).and_then(|machine| machine.address) {
+            return address == node.address;
+        }
         // A machine without a table is not asked. Its address is taken from its Node and its etcd member.
         let seen = observed.api.known().and_then(|api| api.nodes.get(other.as_str()));
         seen.is_some_and(|seen| seen.address == Some(node.address))
             || member.is_some_and(|member| member.name == other.as_str())
     };
-    observed.machines.known()?.keys().find(|other| *other != name && has_address(other))
+    let reported = &sides.release.machines.machines;
+    let unfinished = reported.iter().filter(|(_, machine)| machine.known().is_some()).map(|(other, _)| other);
+    observed.machines.known()?.keys().chain(unfinished).find(|other| *other != name && has_address(other))
 }
 
 #[cfg(test)]

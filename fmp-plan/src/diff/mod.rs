@@ -16,6 +16,7 @@ mod machine;
 mod node_object;
 mod objects;
 mod package;
+mod provisioning;
 mod share;
 mod system;
 mod trust;
@@ -31,7 +32,7 @@ use fmp_core::{
     NodeName,
     graph::{Desired, Handle},
     manifest::Unread,
-    observed::{DryRun, Fact, Observed},
+    observed::{Details, DryRun, Fact, Observed},
     resource::{Capability, Resource, Scope, Text},
     role::paths::{
         key,
@@ -48,6 +49,7 @@ pub(crate) use node_object::release_waiting_nodes;
 use objects::known_api;
 pub(crate) use objects::{Records, pending_manifest};
 pub(crate) use package::Installing;
+pub(crate) use provisioning::notes_about_machines;
 pub(crate) use share::SHARE_ID;
 pub(crate) use system::updates_and_reboots;
 use trust::was_read;
@@ -164,6 +166,8 @@ pub(crate) struct Release {
     pub(crate) has_later_hops: bool,
     /// What the API says about manifests, by the key of the object.
     pub(crate) dry_runs: BTreeMap<String, DryRun>,
+    /// What hypervisors and BMCs say about machines. The other details are left out.
+    pub(crate) machines: Details,
 }
 
 impl From<Work> for Delta {

@@ -28,7 +28,7 @@ pub(super) fn delta(sides: Sides<'_>, host: &HostView<'_>, wanted: &Package) -> 
         Fact::Unknown(why) => Delta::blocked(host.until_known(&what, why)),
         // The environment reports which operating system a new machine will have. The step leaves packages alone that are already
         // installed there.
-        Fact::Absent => match sides.spec.environment.system().and_then(os::named) {
+        Fact::Absent => match sides.spec.system_of_new_machines().and_then(os::named) {
             Some(system) => delta_on_system(host, wanted, (system, Fit::Same), None),
             None => Delta::blocked(host.until_known("its system", NOT_ASKED)),
         },

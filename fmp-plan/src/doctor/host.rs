@@ -32,14 +32,20 @@ pub(super) fn problems(cluster: &Cluster<'_>, name: &NodeName) -> Vec<Problem> {
 
 fn machine_off_problem(cluster: &Cluster<'_>, name: &NodeName) -> Problem {
     let starts = |step: &Step| step.node() == Some(name) && matches!(step.action, Action::StartMachine);
+    let has_bmc = cluster.spec.nodes.get(name).is_some_and(|node| node.bmc.is_some());
+    let reporter = if has_bmc { "its BMC" } else { "the environment that made the machine" };
     Problem {
         subject: name.to_string(),
         kind: Kind::MachineOff,
         severity: Severity::Error,
         what: "the machine is off".to_owned(),
-        evidence: vec!["the environment that made the machine reports it as off".to_owned()],
+        evidence: vec![format!("{reporter} reports it as off")],
         cause: "it was switched off, or lost power".to_owned(),
-        fix: cluster.fix(starts, |what| what == name.as_str(), || "switch it on".to_owned()),
+        fix: if has_bmc {
+            Fix::Hand(format!("run `fmp machines on {name}`"))
+        } else {
+            cluster.fix(starts, |what| what == name.as_str(), || "switch it on".to_owned())
+        },
     }
 }
 

@@ -14,6 +14,7 @@ mod host;
 mod images;
 mod keys;
 mod leases;
+mod machines;
 mod names;
 mod network;
 mod node;
@@ -124,6 +125,12 @@ pub enum Kind {
     Unseen,
     /// The plan waits for something that no other problem explains.
     PlanWaits,
+    /// A hypervisor or a BMC can't say what state a machine is in.
+    MachineUnknown,
+    /// A virtual machine has other sizes than `cluster.toml` wants.
+    MachineSize,
+    /// etcd would lose its quorum with a single hypervisor.
+    Placement,
 }
 
 impl Kind {
@@ -167,6 +174,9 @@ impl Kind {
             Self::Settings => "settings",
             Self::Unseen => "unseen",
             Self::PlanWaits => "plan-waits",
+            Self::MachineUnknown => "machine-unknown",
+            Self::MachineSize => "machine-size",
+            Self::Placement => "placement",
         }
     }
 }
@@ -257,6 +267,7 @@ pub(crate) fn find_problems(spec: &Spec, observed: &Observed, details: &Details,
     problems.extend(settings::problems(&cluster));
     problems.extend(policies::problems(&cluster));
     problems.extend(leases::controller_problems(&cluster));
+    problems.extend(machines::problems(&cluster));
     problems.extend(names::problems(&cluster));
     problems.extend(network::mtu_problems(&cluster));
     problems.extend(versions::version_skew_problem(&cluster));

@@ -103,7 +103,9 @@ impl Drafts {
         };
         let slot = self.push(StepId::new(id), Subject::of(node, &action), action);
         self.step_mut(slot).disrupts = disrupts;
-        if let (Action::CreateMachine { .. } | Action::StartMachine, Some(node)) = (&self.step(slot).action, node) {
+        if let (Action::CreateMachine { .. } | Action::ProvisionMachine { .. } | Action::StartMachine, Some(node)) =
+            (&self.step(slot).action, node)
+        {
             self.shared.insert((node.clone(), MACHINE), slot);
         }
         slot

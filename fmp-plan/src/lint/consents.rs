@@ -72,6 +72,7 @@ fn consent_of_step(plan: &Plan, step: &Step) -> Option<String> {
             has_another_installer(plan, node).then(|| format!("adopt {node}"))
         }
         Action::CreateMachine { .. }
+        | Action::ProvisionMachine { .. }
         | Action::StartMachine
         | Action::WriteFiles { .. }
         | Action::StartUnit { .. }
@@ -124,9 +125,11 @@ fn may_delete_data(key: &str) -> bool {
 /// Whether the state of the node's machine was unknown when the plan was made: the host did not answer, and the machine
 /// was not known to be off.
 fn has_unknown_machine(plan: &Plan, node: &NodeName) -> bool {
-    let is_unknown =
-        |key: &FactKey| plan.basis.facts.iter().any(|fact| fact.key == *key && fact.answer == Answer::Unknown);
-    is_unknown(&FactKey::Host { node: node.clone() }) && is_unknown(&FactKey::Machine { node: node.clone() })
+    let is =
+        |key: FactKey, answer: Answer| plan.basis.facts.iter().any(|fact| fact.key == key && fact.answer == answer);
+    let machine = || FactKey::Machine { node: node.clone() };
+    let may_run = is(machine(), Answer::Unknown) || is(machine(), Answer::Known(State::Machine { running: true }));
+    is(FactKey::Host { node: node.clone() }, Answer::Unknown) && may_run
 }
 
 /// Whether the host of `node` has traces of another installer.

@@ -130,6 +130,11 @@ fn invalid_name(action: &Action) -> Option<&str> {
             Some(mount) => (&mount.unit, false),
             None => (disk, (is_stable(disk) || is_logical(disk)) && !mounts.is_empty()),
         },
+        Action::ProvisionMachine { request } => {
+            let names = [&request.storage, &request.bridge, &request.place.host, &request.user];
+            let is_name = |name: &str| graphic(name) && !name.starts_with('-') && !name.contains([',', '/', '=']);
+            (names.into_iter().find(|name| !is_name(name))?, false)
+        }
         Action::Upload { name, .. } => (name, !name.is_empty() && name.chars().all(plain)),
         _ => return None,
     };

@@ -2,9 +2,10 @@
 
 use fmp_core::{
     NodeName,
-    resource::{Capability, Check, VirtualMachine},
+    resource::{Capability, Check, MachineRequest, VirtualMachine},
 };
 
+use super::line::counted;
 use crate::action::{Action, Evict, MemberBefore, PackagesFrom, RiskyChange, SavedForm, TrustSource, UnitBefore};
 
 fn machine(vm: Option<&VirtualMachine>) -> String {
@@ -27,6 +28,7 @@ fn of_files(written: usize, removed: usize) -> String {
 pub(crate) fn action(action: &Action) -> String {
     match action {
         Action::CreateMachine { vm, .. } => machine(vm.as_ref()),
+        Action::ProvisionMachine { request } => provisioning(request),
         Action::StartMachine => "switch the machine on".to_owned(),
         Action::EstablishTrust { items } => {
             let made = items.iter().filter(|item| item.from == TrustSource::Create).count();
@@ -100,6 +102,31 @@ pub(crate) fn action(action: &Action) -> String {
         Action::ApplyObject { taking, .. } if taking.is_empty() => "apply".to_owned(),
         Action::ApplyObject { taking, .. } => format!("apply, take over {} fields", taking.len()),
     }
+}
+
+fn provisioning(MachineRequest { place, address, prefix, .. }: &MachineRequest) -> String {
+    format!("provision a virtual machine on {place} at {address}/{prefix}")
+}
+
+/// The lines below the step that provisions a machine.
+pub(super) fn machine_lines(request: &MachineRequest) -> Vec<String> {
+    let MachineRequest { sizes, storage, image, is_emulated, gateway, dns, bridge, vlan, user, login_keys, .. } =
+        request;
+    let cpus = counted(sizes.cpus as usize, if *is_emulated { "emulated processor" } else { "processor" });
+    let data = sizes.data_gb.map(|gb| format!(", empty data disk of {gb} GB")).unwrap_or_default();
+    let vlan = vlan.map(|tag| format!(", VLAN {tag}")).unwrap_or_default();
+    let dns: String = dns.iter().map(|server| format!(", DNS {server}")).collect();
+    let mut lines = vec![
+        format!("{cpus}, {} GB of memory, disk of {} GB{data}", sizes.memory_gb, sizes.disk_gb),
+        format!("image {}, storage {storage}", image.short()),
+        format!("bridge {bridge}{vlan}, gateway {gateway}{dns}"),
+    ];
+    // The end of a key is enough to find it in a file.
+    lines.extend(login_keys.iter().map(|key| {
+        let (kind, end) = (key.split(' ').next(), key.get(key.len().saturating_sub(12)..));
+        format!("login as {user} with {} ...{}", kind.unwrap_or_default(), end.unwrap_or_default())
+    }));
+    lines
 }
 
 fn saving(main: &NodeName, before: RiskyChange, form: SavedForm) -> String {

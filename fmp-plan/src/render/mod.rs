@@ -22,7 +22,7 @@ mod written;
 pub use dot::dot;
 pub use headline::decision;
 pub(crate) use line::listed_nodes;
-pub use markdown::{markdown, markdown_with_timeline, markdown_with_verdict};
+pub use markdown::{Comment, code_block, markdown, markdown_with_timeline, markdown_with_verdict};
 pub use step::step;
 pub use summary::{TextContext, Times, without_context};
 pub use text::{counts, format_of, text, text_in, text_uncounted, text_with};

@@ -111,7 +111,13 @@ impl<'a> Order<'a> {
 }
 
 fn creates_machine_or_trust(step: &Step) -> bool {
-    matches!(step.action, Action::CreateMachine { .. } | Action::StartMachine | Action::EstablishTrust { .. })
+    matches!(
+        step.action,
+        Action::CreateMachine { .. }
+            | Action::ProvisionMachine { .. }
+            | Action::StartMachine
+            | Action::EstablishTrust { .. }
+    )
 }
 
 /// Returns whether `earlier` creates the machine or the shared values of the host on which `step` runs.

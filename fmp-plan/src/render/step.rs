@@ -85,6 +85,11 @@ fn detail_lines(step: &Step) -> Vec<String> {
         Action::CreateMachine { vm, .. } => {
             vm.iter().flat_map(|vm| &vm.disks).map(|serial| format!("empty disk: {}", serial.disk())).collect()
         }
+        Action::ProvisionMachine { request } => {
+            let keys = request.login_keys.iter().map(|key| format!("key: {key}"));
+            let lines = super::format1::machine_lines(request).into_iter();
+            lines.chain([format!("image: {}", request.image)]).chain(keys).collect()
+        }
         _ => Vec::new(),
     }
 }

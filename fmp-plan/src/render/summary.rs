@@ -48,6 +48,7 @@ pub(super) fn write(out: &mut String, plan: &Plan, context: &TextContext) {
         }
     };
     section("what happens", headline::happenings(plan));
+    section("new machines", new_machines(plan));
     let restarted = restarted_units(plan);
     let mut affected = affected_users(plan);
     if affected.is_empty() && (!restarted.is_empty() || headline::only_adds_to_nodes(plan)) {
@@ -99,6 +100,21 @@ impl<'a> Affected<'a> {
         };
         self.lines.into_iter().map(line).collect()
     }
+}
+
+/// Lists the machines that hypervisors provision.
+fn new_machines(plan: &Plan) -> Vec<String> {
+    let line = |step: &Step| {
+        let Action::ProvisionMachine { request } = &step.action else { return None };
+        let (node, sizes) = (step.node()?, &request.sizes);
+        let data = sizes.data_gb.map(|gb| format!(" + {gb}")).unwrap_or_default();
+        let cpus = counted(sizes.cpus as usize, "processor");
+        Some(format!(
+            "{node} on {}: {cpus}, {} GB memory, {}{data} GB disk",
+            request.place, sizes.memory_gb, sizes.disk_gb
+        ))
+    };
+    plan.steps.iter().filter_map(line).collect()
 }
 
 /// Lists the things that the plan deletes and that users may still need.

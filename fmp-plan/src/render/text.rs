@@ -218,6 +218,9 @@ fn step_lines((plan, words): (&Plan, &Words), step: &Step, changes: &[&Change], 
         _ => changes.iter().map(|change| change.verb).max().unwrap_or(Verb::Create),
     };
     let mut lines = vec![format!("{} {own}: {}", words::sign(verb), (words.action)(&step.action))];
+    if let Action::ProvisionMachine { request } = &step.action {
+        lines.extend(super::format1::machine_lines(request).into_iter().map(|line| format!("  {line}")));
+    }
     lines.extend(changes.iter().flat_map(|change| change_lines(step, change, words)));
     if let Some(unit) = &step.unit {
         let most = plan.budgets.get(&unit.budget).copied().unwrap_or(1);

@@ -142,7 +142,8 @@ impl<'a> Goal<'a> {
             let containerd = hops[hop].lock.entry("containerd").and_then(|entry| release_numbers(&entry.version));
             let has_containerd_2 = containerd.is_some_and(|[major, ..]| major >= 2);
             let dry_runs = dry_run::usable(&spec, observed, details);
-            let release = Release { etcd, has_containerd_2, has_later_hops: hop + 1 < hops.len(), dry_runs };
+            let machines = details.of_machines();
+            let release = Release { etcd, has_containerd_2, has_later_hops: hop + 1 < hops.len(), dry_runs, machines };
             let mut plan = crate::plan_with_release(inputs, self.unread, &release);
             let has_arrived = !release.has_later_hops && hop == reached && is_complete;
             if !self.route.is_direct() && !has_arrived {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fmp_core::{
+    NodeName,
     host_program::read::Request,
     observed::{Api, Fact, NodeSeen, ObjectSeen},
     role::paths::IDENTITY,
@@ -119,10 +120,13 @@ struct Address {
 struct NodeInfo {
     #[serde(default)]
     kubelet_version: String,
+    #[serde(default, rename = "systemUUID")]
+    system_uuid: String,
 }
 
 /// Reads the state of the API from a main's answers. `ready` stays empty: the parent module fills in which apiservers are ready.
-pub(super) fn read(answers: &Answers, ask: &Questions) -> Fact<Api> {
+/// Adds the `systemUUID` of each Node that has one to `uuids`.
+pub(super) fn read(answers: &Answers, ask: &Questions, uuids: &mut BTreeMap<NodeName, String>) -> Fact<Api> {
     let nodes: List<Node> = match list(answers, "nodes") {
         Ok(nodes) => nodes,
         Err(why) => return Fact::Unknown(why),
@@ -132,6 +136,7 @@ pub(super) fn read(answers: &Answers, ask: &Questions) -> Fact<Api> {
         Err(why) => return Fact::Unknown(why),
     };
     let cluster_id = identity(&objects, ask);
+    uuids.extend(nodes.items.iter().filter_map(system_uuid));
     let nodes = nodes.items.into_iter().map(|node| (node.metadata.name.clone(), seen(node))).collect();
     Fact::Known(Api {
         ready: BTreeMap::new(),
@@ -163,6 +168,11 @@ fn policies(answers: &Answers, ask: &Questions) -> Fact<BTreeSet<String>> {
     let name = |policy: Policy| format!("{}/{}", policy.metadata.namespace, policy.metadata.name);
     list(answers, "policies")
         .map_or_else(Fact::Unknown, |policies| Fact::Known(policies.items.into_iter().map(name).collect()))
+}
+
+fn system_uuid(node: &Node) -> Option<(NodeName, String)> {
+    let uuid = Some(&node.status.node_info.system_uuid).filter(|uuid| !uuid.is_empty())?;
+    Some((node.metadata.name.parse().ok()?, uuid.clone()))
 }
 
 fn seen(node: Node) -> NodeSeen {
@@ -242,6 +252,17 @@ mod tests {
         assert_eq!(identity(&[object(other, id), object(IDENTITY, "")].into(), &ask), Fact::Absent);
         assert_eq!(identity(&BTreeMap::new(), &ask), Fact::Absent);
         assert!(matches!(identity(&BTreeMap::new(), &Questions::default()), Fact::Unknown(_)));
+    }
+
+    #[test]
+    fn only_a_registered_node_has_a_system_uuid() {
+        let of = |status: &str| {
+            system_uuid(
+                &serde_json::from_str(&format!(r#"{{"metadata":{{"name":"w"}},"status":{{{status}}}}}"#)).unwrap(),
+            )
+        };
+        assert_eq!(of(r#""nodeInfo":{"systemUUID":"ab"}"#), Some(("w".parse().unwrap(), "ab".to_owned())));
+        assert_eq!((of(r#""nodeInfo":{"systemUUID":""}"#), of("")), (None, None));
     }
 
     #[test]

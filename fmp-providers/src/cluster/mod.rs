@@ -56,6 +56,8 @@ pub(crate) struct Seen {
     pub(crate) api: Fact<Api>,
     /// The version of each member of etcd, by its peer URL.
     pub(crate) etcd_versions: BTreeMap<String, String>,
+    /// The `systemUUID` of each Node.
+    pub(crate) system_uuids: BTreeMap<NodeName, String>,
     /// Whether the apiserver of each main is ready, as other mains see it.
     ready: BTreeMap<NodeName, Fact<bool>>,
 }
@@ -79,6 +81,9 @@ pub(crate) async fn observe(mains: &[Main<'_>], questions: &Questions, program: 
             let answer = ask_main(main, mains, questions, program).await;
             if seen.etcd.known().is_none() {
                 seen.etcd_versions = answer.etcd_versions;
+            }
+            if seen.api.known().is_none() {
+                seen.system_uuids = answer.system_uuids;
             }
             prefer_known(&mut seen.etcd, answer.etcd);
             prefer_known(&mut seen.api, answer.api);
@@ -118,7 +123,8 @@ async fn ask_main(main: &Main<'_>, mains: &[Main<'_>], questions: &Questions, pr
         Err(why) => return unknown(&why),
     };
     let ready = others.iter().map(|other| (other.0.clone(), readiness(&answer, other.0))).collect();
-    let api = match api::read(&answer, questions) {
+    let mut system_uuids = BTreeMap::new();
+    let api = match api::read(&answer, questions, &mut system_uuids) {
         Fact::Known(mut api) => {
             if questions.need_keys_of_secrets() {
                 api.objects.insert(paths::STORED_SECRETS.to_owned(), stored::read(&answer));
@@ -137,7 +143,7 @@ async fn ask_main(main: &Main<'_>, mains: &[Main<'_>], questions: &Questions, pr
         api @ (Fact::Absent | Fact::Unknown(_)) => api,
     };
     let etcd = etcd::read(&answer);
-    Seen { etcd_versions: etcd::versions(&answer, &etcd), etcd, api, ready }
+    Seen { etcd_versions: etcd::versions(&answer, &etcd), etcd, api, system_uuids, ready }
 }
 
 /// Adds objects of kinds that `questions` does not list but that FMP has recorded in the API.
@@ -158,7 +164,7 @@ async fn with_recorded_kinds(main: &Main<'_>, mut api: Api, questions: &Question
 
 fn unknown(why: &str) -> Seen {
     let (etcd, api) = (Fact::Unknown(why.to_owned()), Fact::Unknown(why.to_owned()));
-    Seen { etcd, api, etcd_versions: BTreeMap::new(), ready: BTreeMap::new() }
+    Seen { etcd, api, etcd_versions: BTreeMap::new(), system_uuids: BTreeMap::new(), ready: BTreeMap::new() }
 }
 
 async fn ask_readiness(witness: &Main<'_>, of: &Main<'_>, program: Option<&str>) -> BTreeMap<NodeName, Fact<bool>> {

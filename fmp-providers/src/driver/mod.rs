@@ -56,6 +56,7 @@ pub async fn observe_in_detail(providers: &[Arc<dyn Provider>], cx: &Context, as
         let seen = provider.observe_in_detail(cx, ask).await;
         (all.observed, all.details) = (merge(all.observed, seen.observed), all.details.merged(seen.details));
     }
+    absence::weigh(&mut all, ask);
     all.observed = absence::infer(all.observed, ask);
     all
 }

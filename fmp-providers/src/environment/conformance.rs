@@ -7,8 +7,8 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use fmp_core::{
     NodeName,
-    observed::{Fact, Machine},
-    resource::VirtualMachine,
+    observed::{Fact, Machine, MachineOrigin},
+    resource::{MachineRequest, VirtualMachine},
 };
 use fmp_exec::{Applied, Effect, Environment, Failure, Task, provider::Power};
 
@@ -31,6 +31,11 @@ pub trait Bed: Send + Sync {
         None
     }
 
+    /// The request for the machine if the environment [provisions](Environment::provision) its machines.
+    fn request(&self) -> Option<MachineRequest> {
+        None
+    }
+
     /// Another address of the same network, which no machine has.
     fn other_address(&self) -> Ipv4Addr;
 
@@ -48,6 +53,7 @@ pub trait Bed: Send + Sync {
 pub async fn all(bed: &dyn Bed) {
     what_is_not_there_is_known_to_be_absent(bed).await;
     a_machine_is_made_once_and_answers(bed).await;
+    details_and_host_keys_are_reported(bed).await;
     an_address_is_for_life(bed).await;
     power_is_cut_and_comes_back(bed).await;
     what_is_deleted_is_gone(bed).await;
@@ -78,6 +84,17 @@ pub async fn a_machine_is_made_once_and_answers(bed: &dyn Bed) {
     assert_eq!(is_running(bed).await, Some(true));
 }
 
+/// Checks that an environment which provisions machines reports a finished one with its place, its address and one host key.
+pub async fn details_and_host_keys_are_reported(bed: &dyn Bed) {
+    let Some(request) = bed.request() else { return };
+    let survey = bed.environment().machines_in_detail().await.expect("a fact for each machine");
+    let Some(Fact::Known(machine)) = survey.machines.get(&bed.node()) else { panic!("no machine: {survey:?}") };
+    assert_eq!((machine.origin, machine.running), (MachineOrigin::Provisioned, true));
+    assert_eq!((machine.place.as_ref(), machine.address), (Some(&request.place), Some(request.address)));
+    let keys = bed.environment().host_keys(&bed.node()).await;
+    assert_eq!(keys.known().map(Vec::len), Some(1), "only the lasting host key is trusted: {keys:?}");
+}
+
 /// Checks that an existing machine can't be created again with another address, and that the machine still answers afterwards.
 pub async fn an_address_is_for_life(bed: &dyn Bed) {
     let Err(failure) = create(bed, bed.other_address()).await else {
@@ -96,6 +113,10 @@ pub async fn power_is_cut_and_comes_back(bed: &dyn Bed) {
     expect_result(power(Power::Off).await, &Applied::Done, "cutting the power");
     assert_eq!(is_running(bed).await, Some(false), "after its power was cut");
     assert!(bed.answers().await.is_err(), "a machine without power answers");
+    if let Some(survey) = bed.environment().machines_in_detail().await {
+        let machine = survey.machines.get(&bed.node()).and_then(Fact::known);
+        assert_eq!(machine.map(|machine| machine.may_restart), Some(false), "it may start again by itself");
+    }
     expect_result(power(Power::Off).await, &Applied::AlreadyDone, "cutting it again");
     expect_result(power(Power::On).await, &Applied::Done, "switching on");
     wait_for_answer(bed).await;
@@ -129,7 +150,11 @@ async fn is_running(bed: &dyn Bed) -> Option<bool> {
 }
 
 async fn create(bed: &dyn Bed, address: Ipv4Addr) -> Result<Applied, Failure> {
-    bed.environment().create(&bed.node(), address, bed.vm().as_ref()).await
+    let Some(mut request) = bed.request() else {
+        return bed.environment().create(&bed.node(), address, bed.vm().as_ref()).await;
+    };
+    request.address = address;
+    bed.environment().provision(&bed.node(), &request).await
 }
 
 async fn wait_for_answer(bed: &dyn Bed) {

@@ -5,10 +5,19 @@
 //! pass the checks in [`conformance`].
 
 pub mod conformance;
+mod https;
+pub mod hypervisor;
+mod libvirt;
 mod link;
 pub mod local;
 mod provider;
+mod proxmox;
+mod redfish;
 
+pub use https::ReadReference;
+pub use libvirt::Libvirt;
 pub use link::LocalLink;
 pub use local::Local;
 pub use provider::MachineProvider;
+pub use proxmox::Proxmox;
+pub use redfish::Redfish;

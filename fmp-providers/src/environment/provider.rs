@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr, sync::Arc};
 
 use fmp_core::{
     NodeName,
-    observed::{Fact, Machine, Observed},
+    observed::{Fact, Machine, Observation, Observed},
     resource::{Check, VirtualMachine},
 };
 use fmp_exec::{
@@ -20,27 +20,38 @@ use super::{
 
 /// Carries out the steps on machines through the environment of these machines.
 #[derive(Debug)]
-pub struct MachineProvider<E> {
+pub struct MachineProvider<E: ?Sized> {
     environment: Arc<E>,
 }
 
-impl<E: Environment> MachineProvider<E> {
+impl<E: Environment + ?Sized> MachineProvider<E> {
     /// Returns the provider for the machines of `environment`.
     pub const fn new(environment: Arc<E>) -> Self {
         Self { environment }
     }
 }
 
-impl<E: Environment> Provider for MachineProvider<E> {
+impl<E: Environment + ?Sized> Provider for MachineProvider<E> {
     fn claims(&self, subject: &Subject) -> bool {
         matches!(subject, Subject::Machine(_))
     }
 
-    fn observe<'a>(&'a self, _: &'a Context, ask: &'a Questions) -> Task<'a, Observed> {
+    fn observe<'a>(&'a self, cx: &'a Context, ask: &'a Questions) -> Task<'a, Observed> {
+        Box::pin(async { self.observe_in_detail(cx, ask).await.observed })
+    }
+
+    /// With facts about single machines, no host is reported as absent here: [`fmp_exec::absence::weigh`] decides that after it
+    /// has the answers of the hosts, of etcd and of the API.
+    fn observe_in_detail<'a>(&'a self, _: &'a Context, ask: &'a Questions) -> Task<'a, Observation> {
         Box::pin(async move {
-            let machines = self.environment.machines().await;
-            let hosts = absent_hosts(&machines, ask);
-            Observed { machines, hosts, ..fmp_exec::merge::nothing() }
+            let Some(survey) = self.environment.machines_in_detail().await else {
+                let machines = self.environment.machines().await;
+                let hosts = absent_hosts(&machines, ask);
+                return Observed { machines, hosts, ..fmp_exec::merge::nothing() }.into();
+            };
+            let mut observation = Observation::from(fmp_exec::merge::nothing());
+            (observation.details.machines, observation.details.silent_hypervisors) = (survey.machines, survey.silent);
+            observation
         })
     }
 
@@ -49,6 +60,9 @@ impl<E: Environment> Provider for MachineProvider<E> {
             match (&step.subject, &step.action) {
                 (Subject::Machine(node), Action::CreateMachine { address, vm }) => {
                     self.environment.create(node, *address, vm.as_ref()).await
+                }
+                (Subject::Machine(node), Action::ProvisionMachine { request }) => {
+                    self.environment.provision(node, request).await
                 }
                 (Subject::Machine(node), Action::StartMachine) => self.environment.power(node, Power::On).await,
                 _ => Err(Failure {

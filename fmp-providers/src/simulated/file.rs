@@ -7,6 +7,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
+use fmp_core::spec::Spec;
 use fmp_sim::{World, world::Setup};
 use tokio::sync::oneshot;
 
@@ -95,7 +96,7 @@ struct Version {
 pub(super) async fn change<T: Send + 'static>(
     keeper: Arc<WorldFile>,
     path: PathBuf,
-    setup: Setup,
+    spec: Arc<Spec>,
     change: impl FnOnce(&mut World) -> T + Send + 'static,
 ) -> Result<T, SimError> {
     let (tell, told) = oneshot::channel();
@@ -108,7 +109,7 @@ pub(super) async fn change<T: Send + 'static>(
         })
     });
     keeper.waiting().push(change);
-    let turn = tokio::task::spawn_blocking(move || keeper.change_all(&path, setup));
+    let turn = tokio::task::spawn_blocking(move || keeper.change_all(&path, &spec));
     // Another caller often makes this change together with its own. So the answer may arrive long before this caller's task runs.
     if let Ok(answer) = told.await {
         return answer;
@@ -121,12 +122,12 @@ pub(super) async fn change<T: Send + 'static>(
 pub(super) async fn read_world<T: Send + 'static>(
     keeper: Arc<WorldFile>,
     path: PathBuf,
-    setup: Setup,
+    spec: Arc<Spec>,
     look: impl FnOnce(&World) -> T + Send + 'static,
 ) -> Result<T, SimError> {
     run_blocking(move || {
         let mut copy = keeper.copy();
-        let loaded = current_world(copy.take(), &path, setup)?;
+        let loaded = current_world(copy.take(), &path, &spec)?;
         Ok(look(&copy.insert(loaded).world))
     })
     .await?
@@ -142,15 +143,14 @@ impl WorldFile {
     }
 
     /// Makes all waiting changes and writes them together. If another thread has already made these changes, does nothing.
-    fn change_all(&self, path: &Path, setup: Setup) {
+    fn change_all(&self, path: &Path, spec: &Spec) {
         // Take the world out of `copy` first. If a change panics, the half-changed world is dropped.
         let mut copy = self.copy();
         let changes = std::mem::take(&mut *self.waiting());
         if changes.is_empty() {
             return;
         }
-        let (answers, written) = match lock(path).and_then(|lock| Ok((lock, current_world(copy.take(), path, setup)?)))
-        {
+        let (answers, written) = match lock(path).and_then(|lock| Ok((lock, current_world(copy.take(), path, spec)?))) {
             Ok((_lock, Loaded { mut world, .. })) => {
                 let make = |change: Change| {
                     let answer = change(Ok(&mut world));
@@ -170,11 +170,11 @@ impl WorldFile {
 }
 
 /// Returns `copy` if the file has not changed since the copy was made. Otherwise reads the file.
-fn current_world(copy: Option<Loaded>, path: &Path, setup: Setup) -> Result<Loaded, SimError> {
+fn current_world(copy: Option<Loaded>, path: &Path, spec: &Spec) -> Result<Loaded, SimError> {
     let version = version(path);
     match copy.filter(|copy| version.is_some() && copy.version == version) {
         Some(copy) => Ok(copy),
-        None => Ok(Loaded { version, world: read(path, setup)? }),
+        None => Ok(Loaded { version, world: read(path, spec)? }),
     }
 }
 
@@ -220,14 +220,15 @@ fn lock_path(path: &Path) -> PathBuf {
 
 /// Reads the world from its file. If the file does not exist, creates a new world. Nodes that were added to `cluster.toml` after
 /// the last change get their machines here.
-fn read(path: &Path, setup: Setup) -> Result<World, SimError> {
+fn read(path: &Path, spec: &Spec) -> Result<World, SimError> {
     let text = match fs::read(path) {
         Ok(text) => text,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(World::new(setup)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(World::of(spec)),
         Err(source) => return Err(SimError::Io { path: path.to_owned(), doing: "read", source }),
     };
     let mut world = World::from_json(&text).map_err(|source| SimError::Content { path: path.to_owned(), source })?;
-    world.make_room(&setup);
+    world.follow_machines(spec);
+    world.make_room(&Setup::of(spec));
     world.settle();
     Ok(world)
 }

@@ -4,6 +4,7 @@
 //! is random, so the same commands lead to the same world. Each change is made and written under a lock. So two runs of `fmp` see
 //! each other's changes. After a killed run, the file has the world after the last confirmed change.
 
+mod environment;
 mod file;
 mod lease;
 #[cfg(test)]
@@ -13,7 +14,7 @@ use std::{path::PathBuf, sync::Arc};
 
 use fmp_core::{
     KubeVersion, NodeName,
-    observed::{Fact, Observed, UpgradeRisks},
+    observed::{Fact, Observation, Observed, UpgradeRisks},
     resource::Check,
     spec::Spec,
 };
@@ -22,7 +23,7 @@ use fmp_exec::{
     merge, provider::LeaseStore,
 };
 use fmp_plan::{Step, step::Subject};
-use fmp_sim::{World, world::Setup};
+use fmp_sim::World;
 
 pub use self::{file::SimError, lease::SimLease};
 
@@ -30,7 +31,7 @@ pub use self::{file::SimError, lease::SimLease};
 #[derive(Debug, Clone)]
 pub struct SimWorld {
     path: PathBuf,
-    setup: Setup,
+    spec: Arc<Spec>,
     keeper: Arc<file::WorldFile>,
 }
 
@@ -41,7 +42,7 @@ impl SimWorld {
     /// get machines too.
     pub fn new(path: PathBuf, spec: &Spec) -> Self {
         // Simulated machines are fast, so that a person who tries out FMP does not have to wait.
-        Self { path, setup: Setup::of(spec), keeper: Arc::default() }
+        Self { path, spec: Arc::new(spec.clone()), keeper: Arc::default() }
     }
 
     /// Changes the world directly, to simulate a fault or the action of a person.
@@ -52,14 +53,14 @@ impl SimWorld {
         &self,
         change: impl FnOnce(&mut World) -> T + Send + 'static,
     ) -> Result<T, SimError> {
-        file::change(self.keeper.clone(), self.path.clone(), self.setup.clone(), change).await
+        file::change(self.keeper.clone(), self.path.clone(), self.spec.clone(), change).await
     }
 
     async fn read_world<T: Send + 'static>(
         &self,
         look: impl FnOnce(&World) -> T + Send + 'static,
     ) -> Result<T, SimError> {
-        file::read_world(self.keeper.clone(), self.path.clone(), self.setup.clone(), look).await
+        file::read_world(self.keeper.clone(), self.path.clone(), self.spec.clone(), look).await
     }
 
     /// Resets the world to its first state by removing the file.
@@ -81,10 +82,15 @@ impl Provider for SimWorld {
         true
     }
 
-    fn observe<'a>(&'a self, _: &'a Context, ask: &'a Questions) -> Task<'a, Observed> {
+    fn observe<'a>(&'a self, cx: &'a Context, ask: &'a Questions) -> Task<'a, Observed> {
+        Box::pin(async { self.observe_in_detail(cx, ask).await.observed })
+    }
+
+    fn observe_in_detail<'a>(&'a self, _: &'a Context, ask: &'a Questions) -> Task<'a, Observation> {
         Box::pin(async move {
             let asked = ask.clone();
-            self.read_world(move |world| world.observe(&asked)).await.unwrap_or_else(|error| unknown_state(ask, &error))
+            let observation = self.read_world(move |world| world.observe_in_detail(&asked)).await;
+            observation.unwrap_or_else(|error| unknown_state(ask, &error).into())
         })
     }
 

@@ -12,12 +12,19 @@ pub(super) const PROGRAM: &str = "sops";
 
 /// Decrypts the file at `path`. sops finds the key as usual, for example by `SOPS_AGE_KEY_FILE`.
 pub(super) fn decrypt(files: &Files, path: &Path, file: ManifestFile) -> miette::Result<DecryptedFile> {
+    if let Some(empty) = files.skips_secrets.then(|| DecryptedFile::without_values(&file)).flatten() {
+        return Ok(empty);
+    }
     let mut sops = programs::command(files, PROGRAM)?;
     let ended = programs::run(sops.arg("--decrypt").arg(path::absolute(path).into_diagnostic()?), PROGRAM)?;
     // The messages of sops are not shown, because one of them has a digest of all values. The numbers are in
     // https://github.com/getsops/sops/blob/v3.9.0/cmd/sops/codes/codes.go.
     let (why, help) = match ended.status {
         Some(0) => return Ok(DecryptedFile { file, content: ended.output }),
+        Some(128) if files.skips_secrets => (
+            "no key on this computer fits, and more than its values is encrypted",
+            "encrypt the file with `sops encrypt --encrypted-regex '^(data|stringData)$'`; this command then needs no key",
+        ),
         Some(128) => ("no key on this computer fits", "name the file with your age key in SOPS_AGE_KEY_FILE"),
         Some(25 | 51 | 52) => ("it was changed without sops", "restore the file, and change it with `sops edit`"),
         _ => ("sops has failed", "`sops decrypt` says why"),

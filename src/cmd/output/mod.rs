@@ -66,7 +66,7 @@ pub(crate) fn print_error(report: &miette::Report) {
 }
 
 /// The width of a standard terminal.
-const COLUMNS: usize = 80;
+pub(crate) const COLUMNS: usize = 80;
 
 /// Breaks `text` into lines that fit a standard terminal. The first line begins with `first`, and the others are indented as far.
 pub(crate) fn wrapped(first: &str, text: &str) -> String {

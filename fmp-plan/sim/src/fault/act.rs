@@ -53,6 +53,12 @@ pub(crate) fn begin(sim: &mut Simulation, at: usize, fault: &Fault) {
         Fault::Replaced(nodes) => nodes.iter().for_each(|node| world.replace_machine(node)),
         Fault::File(edit) => sim.edit_file(at, edit),
         Fault::ConfirmedLate(ms) => sim.begin_with_late_confirmation(*ms),
+        Fault::HypervisorSilent(host) => world.set_hypervisor_silent(host, true),
+        Fault::HypervisorDown(host) => world.stop_hypervisor(host),
+        Fault::StorageFull(host) => world.set_storage_full(host, true),
+        Fault::BlindToken => world.set_token_blind(true),
+        Fault::ProvisioningFails(node, stages) => world.interrupt_provisioning(node, *stages),
+        Fault::Bmc(node, fault) => world.set_bmc_fault(node, Some(*fault)),
     }
 }
 
@@ -74,7 +80,13 @@ pub(crate) fn end(sim: &mut Simulation, at: usize, fault: &Fault) {
         }
         Fault::Alarm(..) => world.end_alarms(),
         Fault::File(_) => sim.restore_file(at),
+        Fault::HypervisorSilent(host) => world.set_hypervisor_silent(host, false),
+        Fault::HypervisorDown(host) => world.start_hypervisor(host),
+        Fault::StorageFull(host) => world.set_storage_full(host, false),
+        Fault::BlindToken => world.set_token_blind(false),
+        Fault::Bmc(node, _) => world.set_bmc_fault(node, None),
         Fault::Edit(..)
+        | Fault::ProvisioningFails(..)
         | Fault::Wipe(_)
         | Fault::ControllerDies
         | Fault::ControllerStops

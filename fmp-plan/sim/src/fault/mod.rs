@@ -10,6 +10,7 @@ mod act;
 mod draw;
 mod edit;
 mod losses;
+mod machines;
 mod rotation;
 
 use std::fmt;
@@ -19,6 +20,8 @@ pub use edit::FileEdit;
 pub(crate) use edit::LOSE_ETCD;
 use fmp_core::NodeName;
 use serde::{Deserialize, Serialize};
+
+use crate::world::BmcFault;
 
 /// A kind of fault, with the hosts that it affects.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,6 +66,18 @@ pub enum Fault {
     File(FileEdit),
     /// A person starts a controller, and confirms its plan only after this many milliseconds.
     ConfirmedLate(u64),
+    /// A hypervisor does not answer, and its machines go on.
+    HypervisorSilent(String),
+    /// A hypervisor has no power. When the fault ends, it starts the machines that have autostart.
+    HypervisorDown(String),
+    /// The storage of a hypervisor is full.
+    StorageFull(String),
+    /// The token of Proxmox sees no machine.
+    BlindToken,
+    /// The next provisioning of a node's machine fails after this number of stages.
+    ProvisioningFails(NodeName, u32),
+    /// Something is wrong with the BMC of a node.
+    Bmc(NodeName, BmcFault),
 }
 
 /// An alarm of etcd.
@@ -157,6 +172,13 @@ impl fmt::Display for Fault {
             }
             Self::File(edit) => edit.fmt(f),
             Self::ConfirmedLate(ms) => write!(f, "a plan is made, and confirmed after {ms} ms"),
+            Self::HypervisorSilent(host) => write!(f, "the hypervisor {host} does not answer"),
+            Self::HypervisorDown(host) => write!(f, "the hypervisor {host} has no power"),
+            Self::StorageFull(host) => write!(f, "the storage of {host} is full"),
+            Self::BlindToken => f.write_str("the token sees no machine"),
+            Self::ProvisioningFails(node, stages) => write!(f, "the provisioning of {node} fails after stage {stages}"),
+            Self::Bmc(node, BmcFault::Silent) => write!(f, "the BMC of {node} does not answer"),
+            Self::Bmc(node, BmcFault::OtherServer) => write!(f, "the BMC of another server answers for {node}"),
         }
     }
 }

@@ -138,6 +138,8 @@ pub enum Violation {
     NotTold(String),
     /// Runs did harm that needs two features together, such as a drain of the last node that a person had not cordoned.
     Harmed(String),
+    /// A node got a second machine, or a machine at the address of another one.
+    SecondMachine(NodeName),
 }
 
 impl Violation {
@@ -171,6 +173,7 @@ impl Violation {
             Self::NotConverged(_) => "not-converged",
             Self::NotTold(_) => "not-told",
             Self::Harmed(_) => "harmed",
+            Self::SecondMachine(_) => "second-machine",
         }
     }
 
@@ -187,6 +190,7 @@ impl Violation {
             | Self::FieldDropped { .. }
             | Self::SecretsUnreadable(..)
             | Self::SecretsLost(..)
+            | Self::SecondMachine(_)
             | Self::NoPlan { .. } => true,
             Self::QuorumTaken(_)
             | Self::ApiTaken(_)
@@ -380,6 +384,7 @@ impl Invariants {
             WorldEvent::Unreadable { node, key } => self.add(Violation::SecretsUnreadable(node, key)),
             WorldEvent::SecretsLost { node, key } => self.add(Violation::SecretsLost(node, key)),
             WorldEvent::Dropped { object, field } => self.add(Violation::FieldDropped { object, field }),
+            WorldEvent::Twin { node } => self.add(Violation::SecondMachine(node)),
             WorldEvent::Made { again: false, .. }
             | WorldEvent::Deleted { beneath_pods: false, .. }
             | WorldEvent::Upgraded { drained: true, .. }

@@ -127,7 +127,9 @@ pub fn rehearse(case: &Arc<Case>, world: &World, calm: &Calm, seeds: Range<u64>)
     };
     let window_ms = report.calm.millis + AFTERMATH_MS;
     for seed in seeds {
-        let swarm = Arc::new(Swarm::draw_for_all(seed, &case.spec, window_ms));
+        let swarm = Arc::new(
+            Swarm::draw_for_all(seed, &case.spec, window_ms).with_faults_of_machines(seed, &case.spec, window_ms),
+        );
         let run = Run { case, world, calm, seed, window_ms };
         let (played, outages) = run.play(swarm.clone());
         report.add(&played, &outages);
@@ -314,5 +316,5 @@ fn changes_that_wait(sim: &mut Simulation) -> Vec<Waiting> {
 /// # Errors
 /// Fails if the bundle lacks a program or image that the cluster needs.
 pub fn plan(case: &Case, world: &World) -> Result<Plan, RehearsalError> {
-    Ok(case.plan(&world.observe(&case.questions))?)
+    Ok(case.plan_in_detail(&world.observe_in_detail(&case.questions))?)
 }

@@ -8,7 +8,7 @@ use std::{
 use fmp_core::{
     bundle::Lock,
     manifest::Unread,
-    observed::{Details, Fact, Observed},
+    observed::{Details, Fact, Observation, Observed},
     role::{
         self, Given, LowerError, Lowered,
         paths::unit::{ETCD, KUBELET},
@@ -96,17 +96,25 @@ impl Case {
     /// # Errors
     /// Fails if the bundle lacks a program or image that the cluster needs.
     pub fn plan(&self, observed: &Observed) -> Result<Plan, LowerError> {
-        Ok(self.plan_hop(observed)?.plan)
+        Ok(self.plan_hop(observed, &Details::default())?.plan)
     }
 
-    pub(super) fn plan_hop(&self, observed: &Observed) -> Result<HopPlan, LowerError> {
+    /// Like [`plan`](Self::plan), and also uses what hypervisors and BMCs have reported.
+    ///
+    /// # Errors
+    /// Fails like [`plan`](Self::plan).
+    pub fn plan_in_detail(&self, observation: &Observation) -> Result<Plan, LowerError> {
+        Ok(self.plan_hop(observation, &observation.details.of_machines())?.plan)
+    }
+
+    pub(super) fn plan_hop(&self, observed: &Observed, details: &Details) -> Result<HopPlan, LowerError> {
         let lower = |hop, spec: &Spec| self.lower_hop(hop, spec, observed);
-        self.goal().draft(observed, &Details::default(), &lower)
+        self.goal().draft(observed, details, &lower)
     }
 
     /// Returns the plan with its verdict, for a cluster with the pods of `world`.
-    pub(crate) fn plan_with_verdict(&self, observed: &Observed, world: &World) -> Result<HopPlan, LowerError> {
-        let mut details = Details::default();
+    pub(crate) fn plan_with_verdict(&self, observed: &Observation, world: &World) -> Result<HopPlan, LowerError> {
+        let mut details = observed.details.clone();
         details.risks = Some(Fact::Known(world.risks()));
         self.goal().plan_from(observed, &details, |hop, spec| self.lower_hop(hop, spec, observed))
     }
@@ -120,10 +128,22 @@ impl Case {
     /// # Errors
     /// Fails if the bundle lacks a program or image that the cluster needs.
     pub fn mirror(&self, observed: &Observed, pace: Pace) -> Result<World, LowerError> {
+        self.mirror_with(observed, &Details::default(), pace)
+    }
+
+    /// Like [`mirror`](Self::mirror), and also copies what hypervisors and BMCs have reported.
+    ///
+    /// # Errors
+    /// Fails like [`mirror`](Self::mirror).
+    pub fn mirror_in_detail(&self, observation: &Observation, pace: Pace) -> Result<World, LowerError> {
+        self.mirror_with(observation, &observation.details.of_machines(), pace)
+    }
+
+    fn mirror_with(&self, observed: &Observed, details: &Details, pace: Pace) -> Result<World, LowerError> {
         let hops = self.route.hops();
-        let hop = if self.route.is_direct() { 0 } else { self.plan_hop(observed)?.hop };
+        let hop = if self.route.is_direct() { 0 } else { self.plan_hop(observed, details)?.hop };
         let spec = hops[hop].spec(&self.spec);
-        Ok(World::mirror(&spec, &self.lower_hop(hop, &spec, observed)?.desired, observed, pace))
+        Ok(World::mirror(&spec, &self.lower_hop(hop, &spec, observed)?.desired, (observed, details), pace))
     }
 
     /// The wanted resources of all machines. They depend on some observed facts.

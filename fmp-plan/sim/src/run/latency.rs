@@ -44,6 +44,8 @@ fn constant_duration_ms(action: &Action) -> u64 {
 const fn usual_duration_ms(action: &Action) -> u64 {
     match action {
         Action::CreateMachine { .. } | Action::StartMachine => 8_000,
+        // The image is cloned, and the machine boots for the first time.
+        Action::ProvisionMachine { .. } => 40_000,
         Action::EstablishTrust { .. } | Action::IssueCertificates { .. } => 120,
         // The upload of some tens of megabytes over a usual connection.
         Action::Upload { .. } | Action::ImportImage { .. } | Action::StoreImage { .. } | Action::PullImage { .. } => {

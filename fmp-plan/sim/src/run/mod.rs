@@ -23,7 +23,10 @@ pub(crate) use controller::Rounds;
 use controller::{Controller, Process};
 pub use controller::{RoundEnd, Who};
 pub(crate) use file::ClusterFile;
-use fmp_core::{NodeName, observed::Observed};
+use fmp_core::{
+    NodeName,
+    observed::{Observation, Observed},
+};
 use fmp_exec::{Event, Millis, Progress, StepAt};
 use fmp_plan::plan::Waiting;
 use queue::Queue;
@@ -45,7 +48,7 @@ enum FutureEvent {
     /// A process observes the cluster. `None` stands for a new process; otherwise the process has already carried out a plan.
     StartRound(Option<Box<Process>>),
     /// The observation of a process is complete. The process now plans, takes the lease and starts the plan.
-    RoundObserved(Box<Process>, Box<Observed>, Standing),
+    RoundObserved(Box<Process>, Box<Observation>, Standing),
     /// A person confirms the plan of a process.
     ConfirmPlan(Box<Process>, Planned),
     /// A controller receives an event.

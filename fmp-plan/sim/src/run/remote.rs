@@ -111,7 +111,10 @@ impl Simulation {
         let node = step.subject.node();
         if let Some(node) = node.filter(|_| !changes_membership(&step.action))
             && let Err(failure) = self.world.reach(node)
-            && !matches!(step.action, Action::CreateMachine { .. } | Action::StartMachine)
+            && !matches!(
+                step.action,
+                Action::CreateMachine { .. } | Action::ProvisionMachine { .. } | Action::StartMachine
+            )
         {
             let silence = if failure.retry == Retry::Never { 0 } else { latency::CONNECTION_TIMEOUT_MS };
             return Some((failure, silence));

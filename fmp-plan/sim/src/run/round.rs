@@ -8,7 +8,7 @@ use std::{
 
 use fmp_core::{
     NodeName,
-    observed::Observed,
+    observed::{Observation, Observed},
     paths::unit::KUBELET,
     resource::{Effect, Resource, Scope},
 };
@@ -53,7 +53,7 @@ pub(super) struct DoneSteps {
 #[derive(Debug)]
 pub(super) struct Planned {
     plan: Arc<Plan>,
-    observed: Box<Observed>,
+    observed: Box<Observation>,
     /// When the hosts were observed for the plan, in milliseconds since the world began.
     seen_ms: u64,
     /// The cluster's working services at this observation.
@@ -80,8 +80,8 @@ impl Simulation {
 
     fn observe_for_round(&mut self, process: Box<Process>) {
         self.act_for(&process.case);
-        let mut observed = Box::new(self.world.observe(&self.case.questions));
-        process.run.leave_out_stuck_hosts(&mut observed);
+        let mut observed = Box::new(self.world.observe_in_detail(&self.case.questions));
+        process.run.leave_out_stuck_hosts(&mut observed.observed);
         self.queue.schedule(
             self.now + 2 * latency::HALF_OBSERVATION_MS,
             FutureEvent::RoundObserved(process, observed, self.standing()),
@@ -97,13 +97,13 @@ impl Simulation {
         Process { run, rounds, case, lease: None, confirms_after_ms: None }
     }
 
-    pub(super) fn plan_round(&mut self, mut process: Process, observed: Box<Observed>, seen: world::Standing) {
+    pub(super) fn plan_round(&mut self, mut process: Process, observed: Box<Observation>, seen: world::Standing) {
         let seen_ms = self.now.saturating_sub(2 * latency::HALF_OBSERVATION_MS);
         self.counts.plans += 1;
         let planned = if self.asks_for_verdict {
             self.case.plan_with_verdict(&observed, &self.world)
         } else {
-            self.case.plan_hop(&observed)
+            self.case.plan_hop(&observed, &observed.details)
         };
         let plan = match planned {
             Ok(planned) if planned.verdict.refuses() => {
@@ -129,7 +129,7 @@ impl Simulation {
 
     /// Passes a plan to the process that has made it.
     pub(super) fn accept_plan(&mut self, mut process: Process, planned: Planned) {
-        let (observed, plan) = (&*planned.observed, &*planned.plan);
+        let (observed, plan) = (&planned.observed.observed, &*planned.plan);
         let commands = process.run.on(RunEvent::Planned { spec: &process.case.spec, observed, plan });
         let lease = process.lease.take();
         self.execute_run_commands(process, commands, Some(planned), lease);
@@ -197,7 +197,7 @@ impl Simulation {
     pub fn carry_out(&mut self, plan: Plan) {
         let process = self.new_process(Approval::FirstPlan, Rounds::One);
         let (seen_ms, seen) = (self.now, self.standing());
-        let observed = Box::new(self.world.observe(&self.case.questions));
+        let observed = Box::new(self.world.observe_in_detail(&self.case.questions));
         self.accept_plan(process, Planned { plan: Arc::new(plan), observed, seen_ms, seen });
     }
 

@@ -7,6 +7,7 @@
 mod combined;
 #[cfg(test)]
 mod fences;
+mod hypervisors;
 #[cfg(test)]
 mod killed;
 mod lock;
@@ -143,7 +144,9 @@ impl Catalog {
     /// Fails if the shape or the lock is not valid.
     pub fn bare(&mut self, shape: &Shape) -> Result<World, SetupError> {
         let case = self.case(shape)?;
-        Ok(World::new(Setup { pace: Pace::Machines, machine: machine(), ..Setup::of(&case.spec) }))
+        let mut world = World::new(Setup { pace: Pace::Machines, machine: machine(), ..Setup::of(&case.spec) });
+        world.follow_machines(&case.spec);
+        Ok(world)
     }
 
     /// Returns a world with a complete cluster of this shape.

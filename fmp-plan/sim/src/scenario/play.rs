@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use fmp_core::NodeName;
 
-use super::{Catalog, Deck, Drawn, Kind, SetupError, combined};
+use super::{Catalog, Deck, Drawn, Kind, SetupError, combined, hypervisors};
 use crate::{
     Case, Setup, Simulation, World,
     fault::Swarm,
@@ -74,6 +74,7 @@ pub fn run_of(deck: Deck, catalog: &mut Catalog, seed: u64) -> Result<Report, Se
         }
         Deck::Reboots => Swarm::draw_for_all(seed, &case.spec, REBOOTS_MS),
         Deck::Combined => Swarm::draw_for_all(seed, &case.spec, FAULTS_END_MS),
+        Deck::Hypervisors => hypervisors::swarm(seed, &drawn, &case.spec),
         Deck::DataLoss => Swarm::draw_losses(seed, &case.spec, FAULTS_END_MS),
         Deck::Rotation => Swarm::draw_rotation(seed, &case.spec, FAULTS_END_MS),
     };
@@ -127,6 +128,9 @@ fn play(
     if deck == Deck::Combined {
         return Ok(combined::play(catalog, seed, &drawn, swarm.clone(), trace)?.report((deck, seed), drawn, swarm));
     }
+    if deck == Deck::Hypervisors {
+        return Ok(hypervisors::play(catalog, seed, &drawn, swarm.clone(), trace)?.report((deck, seed), drawn, swarm));
+    }
     let mut case = catalog.wanted(&drawn)?;
     let mut world = initial_world(catalog, &drawn, &case)?;
     if deck == Deck::Reboots {
@@ -142,7 +146,9 @@ fn play(
         sim.use_cluster_file(ClusterFile::new(drawn.then.file(), catalog.profiles.clone(), case));
     }
     let healed_ms = match deck {
-        Deck::First | Deck::Minors | Deck::DataLoss | Deck::Rotation | Deck::Combined => FAULTS_END_MS,
+        Deck::First | Deck::Minors | Deck::DataLoss | Deck::Rotation | Deck::Combined | Deck::Hypervisors => {
+            FAULTS_END_MS
+        }
         Deck::Reboots => 2 * REBOOTS_MS,
         Deck::DayTwo | Deck::Upkeep | Deck::Route => {
             FAULTS_END_MS.max(duration_without_faults_ms(catalog, &drawn)? * 2)
@@ -150,7 +156,14 @@ fn play(
     };
     let mut result = play_through(sim, healed_ms, &mut |_| {});
     match deck {
-        Deck::First | Deck::Minors | Deck::DayTwo | Deck::Upkeep | Deck::Route | Deck::Reboots | Deck::Combined => {}
+        Deck::First
+        | Deck::Minors
+        | Deck::DayTwo
+        | Deck::Upkeep
+        | Deck::Route
+        | Deck::Reboots
+        | Deck::Combined
+        | Deck::Hypervisors => {}
         Deck::DataLoss => result.violations.retain(Violation::concerns_data),
         Deck::Rotation => {
             result.violations.retain(|found| found.concerns_data() || matches!(found, Violation::QuorumTaken(_)));
@@ -202,7 +215,8 @@ pub(super) fn initial_world(catalog: &mut Catalog, drawn: &Drawn, case: &Case) -
     }
     let mut world = catalog.settled(&drawn.shape)?;
     let before = catalog.case(&drawn.shape)?;
-    if case.spec.environment.makes_machines() {
+    world.follow_machines(&case.spec);
+    if case.spec.makes_machines() {
         world.make_room(&Setup::of(&case.spec));
     } else {
         for (name, node) in case.spec.nodes.iter().filter(|(name, _)| !before.spec.nodes.contains_key(*name)) {
@@ -352,7 +366,7 @@ pub(crate) fn play_until_converged(sim: &mut Simulation, on_event: EventObserver
 /// Whether the plan names a remedy after a quorum of etcd's members has lost its data. The remedy is a backup, or a consent that
 /// declares the machine of a retired main destroyed.
 fn plan_names_remedy(sim: &Simulation) -> bool {
-    let Ok(plan) = sim.case.plan(&sim.world.observe(&sim.case.questions)) else { return false };
+    let Ok(plan) = sim.case.plan_in_detail(&sim.world.observe_in_detail(&sim.case.questions)) else { return false };
     let leaving = || sim.case.spec.retired.keys();
     let helps = |until: &str| {
         let word = |name: &NodeName| until.contains(&format!("consent = [\"destroyed {name}\"]"));

@@ -52,6 +52,9 @@ pub enum Deck {
     Reboots,
     /// Upgrades, reboots, charts and a share together with silent hosts, cordons, restores and other checkouts.
     Combined,
+    /// Seven machines on three hypervisors, of which at least one is silent for a while. Some clusters have servers with BMCs
+    /// instead.
+    Hypervisors,
 }
 
 /// A scenario without its faults.
@@ -82,7 +85,7 @@ pub struct Shape {
     pub destroyed: bool,
     /// Whether each work node has a separate disk for its data.
     pub disks: bool,
-    /// The kind of environment, as in `cluster.toml`.
+    /// The kind of environment, as in `cluster.toml`, or `redfish` for existing servers with BMCs.
     pub environment: &'static str,
     /// The name of the profile.
     pub profile: &'static str,
@@ -135,9 +138,10 @@ impl Shape {
     /// The text of `cluster.toml` for this cluster.
     pub fn file(&self) -> String {
         let Self { mains, works, leaving_mains, leaving_works, environment, profile, kubernetes, network, .. } = self;
+        let (environment, machines) = (super::hypervisors::environment(environment), *environment);
         let mut file = format!(
             "[cluster]\nname = 'drawn'\nprofile = '{profile}'\nkubernetes = '{kubernetes}'\n\
-             [environment]\nkind = '{environment}'\n\
+             [environment]\n{environment}\
              [network]\nmode = '{network}'\npods = '10.0.0.0/8'\nnode-prefix = 24\nservices = '172.20.0.0/16'\n"
         );
         if self.disks {
@@ -152,9 +156,11 @@ impl Shape {
         let within = |at: u8, staying: u8| if at > staying { "retired" } else { "nodes" };
         for at in 1..=mains + leaving_mains {
             _ = writeln!(file, "[{}.main-{at}]\nrole = 'main'\naddress = '198.18.0.{at}'", within(at, *mains));
+            file += &super::hypervisors::machine(machines, at);
         }
         for at in 1..=works + leaving_works {
             _ = writeln!(file, "[{}.work-{at:02}]\nrole = 'work'\naddress = '198.18.1.{at}'", within(at, *works));
+            file += &super::hypervisors::machine(machines, at.saturating_add(100));
             if self.disks {
                 _ = writeln!(file, "storage.disk = '/dev/disk/by-id/wwn-0x{at:x}'");
             }
@@ -184,6 +190,7 @@ impl Drawn {
             Deck::Route => Self::whole_route(&mut Stream::new(seed, "route")).with_environment_and_disks(seed),
             Deck::Reboots => Self::reboots(&mut Stream::new(seed, "reboots")).with_environment_and_disks(seed),
             Deck::Combined => Self::combined(&mut Stream::new(seed, "combined")),
+            Deck::Hypervisors => super::hypervisors::drawn(&mut Stream::new(seed, "hypervisors")),
             Deck::DataLoss => Self::data_loss_scenario(&mut Stream::new(seed, "data loss")),
             Deck::Rotation => Self::complete_cluster(&mut Stream::new(seed, "rotated")),
         }

@@ -109,6 +109,9 @@ impl World {
 
     /// Replaces a node's machine by a machine of another owner that answers at the same address. Returns the replaced machine.
     pub(crate) fn replace_by_foreign_machine(&mut self, node: &NodeName) -> Option<ReplacedMachine> {
+        if self.lacks_vm(node) {
+            return None;
+        }
         let serial = self.next_serial();
         let host = self.hosts.get_mut(node)?;
         let address = *host.facts.addresses.first()?;

@@ -112,6 +112,11 @@ pub enum WorldEvent {
         /// The path of the deleted field.
         field: String,
     },
+    /// A hypervisor was asked for a machine although the node had one, or although another machine had its address.
+    Twin {
+        /// The node of the second machine.
+        node: NodeName,
+    },
 }
 
 /// The protections that real hosts, etcd and the API have, and that the world imitates. A test switches one of them off and

@@ -137,7 +137,9 @@ impl World {
 
     /// Cuts the power of a machine.
     pub fn power_off(&mut self, node: &NodeName) {
-        self.change(node, Host::lose_power);
+        if !self.lacks_vm(node) {
+            self.change(node, Host::lose_power);
+        }
     }
 
     /// Switches a machine on. Its enabled units start.

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fmp_core::{
     Digest, NodeName,
     graph::Desired,
-    observed::{self, Fact, FileSeen, HostFacts, ObjectSeen, Observed},
+    observed::{self, Details, Fact, FileSeen, HostFacts, ObjectSeen, Observed},
     resource::{Resource, Scope},
     role::paths::{ETCD_BORN, MACHINE_ID},
     spec::Spec,
@@ -32,13 +32,19 @@ const CLUSTER_ID: &str = "/var/lib/fmp/cluster-id";
 impl World {
     /// Returns a world in the state that `observed` describes. `desired` provides the texts of files that are as wanted,
     /// because an observation contains only the texts of files that differ.
-    pub(crate) fn mirror(spec: &Spec, desired: &Desired, observed: &Observed, pace: super::Pace) -> Self {
+    pub(crate) fn mirror(
+        spec: &Spec,
+        desired: &Desired,
+        (observed, details): (&Observed, &Details),
+        pace: super::Pace,
+    ) -> Self {
         let mut world = Self::new(Setup { now: observed.now, pace, ..Setup::of(spec) });
         let texts = wanted_texts(desired);
         let mut secrets = BTreeMap::new();
         for (name, _) in spec.everyone() {
             world.mirror_host(name, observed, &texts, &mut secrets);
         }
+        world.mirror_machines(spec, details);
         world.mirror_cluster(observed);
         world.settle();
         world

@@ -17,6 +17,7 @@ mod etcd;
 pub mod event;
 mod extensions;
 mod files;
+mod fleet;
 mod health;
 pub mod hooks;
 mod host;
@@ -47,6 +48,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) use accidents::ReplacedMachine;
 use etcd::EtcdCluster;
 pub use event::{Guards, WorldEvent};
+pub use fleet::BmcFault;
+use fleet::Fleet;
 use fmp_core::{
     NodeName,
     observed::{NodeSeen, ObjectSeen},
@@ -84,6 +87,8 @@ pub struct World {
     guards: Guards,
     environment: Environment,
     hosts: BTreeMap<NodeName, Host>,
+    #[serde(default, skip_serializing_if = "Fleet::is_blank")]
+    fleet: Fleet,
     /// The stable names of the disks that each node's machine has for a volume. A replacement machine has the same disks.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     bays: BTreeMap<NodeName, BTreeSet<String>>,
@@ -154,6 +159,7 @@ impl World {
             pinned: hosts.iter().map(|(node, host)| (node.clone(), host.machine)).collect(),
             serial: hosts.len() as u64,
             hosts,
+            fleet: Fleet::default(),
             etcd: None,
             nodes: BTreeMap::new(),
             drained: BTreeSet::new(),

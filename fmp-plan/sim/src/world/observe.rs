@@ -35,6 +35,11 @@ const LISTENERS: [(u16, &str); 7] = [
 impl World {
     /// Returns an observation with the answers to all questions in `ask`.
     pub fn observe(&self, ask: &Questions) -> Observed {
+        self.observe_in_detail(ask).observed
+    }
+
+    /// Returns an observation for which no hypervisor and no BMC is asked.
+    pub(super) fn observe_hosts(&self, ask: &Questions) -> Observed {
         let hosts = ask.hosts.iter().map(|(node, ask)| (node.clone(), self.host_seen(node, ask)));
         Observed {
             now: self.now(),

@@ -38,6 +38,7 @@ impl World {
         let Some(host) = self.hosts.get(node) else { return };
         let Some(address) = host.facts.addresses.first().copied() else { return };
         self.put_machine(node, address, host.main, &machine(), false);
+        self.fleet.vms.remove(node);
         self.settle();
     }
 
@@ -79,6 +80,7 @@ impl World {
                 None => self.put_machine(name, node.address, node.role == Role::Main, &machine(), !makes_machines),
             }
         }
+        self.follow_machines(spec);
         self.unnamed = self.hosts.keys().filter(|node| !is_named(node)).cloned().collect();
         self.etcd_directory = Some(spec.profile.settings.directories.etcd.clone());
         self.settle();

@@ -46,7 +46,12 @@ impl Setup {
         let (mains, works, images) = (of_role(Role::Main), of_role(Role::Work), of_role(Role::Images));
         let disks = spec.everyone().filter(|(_, node)| !node.disks.is_empty());
         let disks = disks.map(|(name, node)| (name.clone(), node.disks.clone())).collect();
-        Self { images, disks, ..Self::new(spec.environment, mains, works, &spec.kubernetes.to_string()) }
+        let environment = match spec.environment {
+            _ if !spec.makes_machines() => Environment::Ssh,
+            Environment::Local => Environment::Local,
+            Environment::Ssh | Environment::Sim => Environment::Sim,
+        };
+        Self { images, disks, ..Self::new(environment, mains, works, &spec.kubernetes.to_string()) }
     }
 
     /// Returns a setup with large machines whose clocks show November 2023.

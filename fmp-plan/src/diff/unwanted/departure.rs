@@ -3,7 +3,7 @@
 //! The order is: evict the pods, stop the units, remove the etcd member, delete the Node, delete the keys. The member and the
 //! Node are removed only if the machine can no longer act: its units are stopped, or it is off, wiped, or destroyed according
 //! to a consent. The exception is an etcd member that answers: it is removed while it runs, and then stops by itself. A machine
-//! that is off is switched on first if it has a member, since it could come back with its data at any moment.
+//! that is off is switched on first if it could come back by itself at any moment.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -66,9 +66,7 @@ impl<'a> Departure<'a> {
             Ok(MachineState::Runs(units)) => units,
             Ok(MachineState::Gone) => {
                 check_machine_is_gone(object, member.as_ref())?;
-                if member.is_some() && self.sides.observed.is_off(self.name) && !self.sides.spec.is_destroyed(self.name)
-                {
-                    let why = "its member of etcd has to learn that it leaves; the consent `destroyed` leaves it off";
+                if let Some(why) = self.reason_to_switch_on(object.is_some(), member.is_some()) {
                     return Ok(vec![("retire/on", Action::StartMachine, why)]);
                 }
                 Vec::new()
@@ -97,6 +95,23 @@ impl<'a> Departure<'a> {
         match self.needed_key() {
             Some(until) if links.is_empty() => Err(until),
             Some(_) | None => Ok(links),
+        }
+    }
+
+    /// Returns why a machine that is off has to run once more before it leaves. A server stays off, and so does a virtual machine
+    /// that its hypervisor does not start. If a person switches such a machine on later, etcd refuses its removed member, and the
+    /// next plan stops its units.
+    fn reason_to_switch_on(self, has_node: bool, has_member: bool) -> Option<&'static str> {
+        let Sides { spec, observed, release, .. } = self.sides;
+        if !observed.is_off(self.name) || spec.is_destroyed(self.name) || self.node.bmc.is_some() {
+            return None;
+        }
+        match release.machines.machine(self.name) {
+            Some(machine) => (machine.may_restart && (has_node || has_member)).then_some(
+                "its hypervisor could start it at any moment; `fmp machines off` or the consent `destroyed` leaves it off",
+            ),
+            None => has_member
+                .then_some("its member of etcd has to learn that it leaves; the consent `destroyed` leaves it off"),
         }
     }
 

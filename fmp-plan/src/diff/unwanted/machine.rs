@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use fmp_core::{
-    observed::{Fact, Host, Pin, UnitSeen},
+    observed::{Fact, Host, MachineOrigin, Pin, UnitSeen},
     role::paths::{
         key,
         unit::{ETCD, KUBELET},
@@ -13,7 +13,7 @@ use fmp_core::{
 };
 
 use super::{NOT_ASKED, departure::Departure, is_running_or_enabled};
-use crate::fact::is_bare;
+use crate::{diff::provisioning, fact::is_bare};
 
 /// Whether the machine of a leaving node can still act.
 pub(super) enum MachineState {
@@ -33,7 +33,10 @@ impl<'a> Departure<'a> {
         let host = self.sides.observed.hosts.get(self.name);
         let why = match host {
             Some(Fact::Known(host)) if !is_bare(host) && !is_off => return self.state_of_answering_host(host),
-            Some(Fact::Known(_) | Fact::Absent) => return Ok(MachineState::Gone),
+            Some(Fact::Known(_)) => return Ok(MachineState::Gone),
+            Some(Fact::Absent) => {
+                return provisioning::check_place(self.sides, self.name, self.node).map(|_| MachineState::Gone);
+            }
             Some(Fact::Unknown(_)) | None if is_off || self.sides.spec.is_destroyed(self.name) => {
                 return Ok(MachineState::Gone);
             }
@@ -78,8 +81,15 @@ impl<'a> Departure<'a> {
     }
 
     fn advice_for_lost_machine(self) -> String {
+        let can_be_switched = self
+            .sides
+            .release
+            .machines
+            .machine(self.name)
+            .is_some_and(|machine| machine.is_made_by_fmp() || machine.origin == MachineOrigin::Server);
+        let switch = if can_be_switched { format!("run `fmp machines off {}`, or ", self.name) } else { String::new() };
         format!(
-            "where its machine is gone for good, agree in cluster.toml with `consent = [\"{}\"]`",
+            "{switch}where its machine is gone for good, agree in cluster.toml with `consent = [\"{}\"]`",
             Spec::word_that_destroyed(self.name)
         )
     }

@@ -89,7 +89,9 @@ pub(super) async fn apply_in_time(work: Work<'_>, action: &Action) -> Result<App
 #[expect(clippy::too_many_lines, reason = "one match shows all actions side by side")]
 async fn apply(work: Work<'_>, action: &Action) -> Result<Applied, Failure> {
     match action {
-        Action::CreateMachine { .. } | Action::StartMachine => Err(permanent_failure("a host can't create machines")),
+        Action::CreateMachine { .. } | Action::ProvisionMachine { .. } | Action::StartMachine => {
+            Err(permanent_failure("a host can't create machines"))
+        }
         Action::EstablishTrust { items } => trust::establish(work, items).await,
         Action::Upload { name, digest, path, bytes, before } => {
             let program = upload::Program { name, digest: *digest, path, bytes: *bytes, before: *before };

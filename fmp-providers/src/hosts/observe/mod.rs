@@ -109,6 +109,7 @@ pub(super) async fn observe(
     let mut observation = Observation::from(observed);
     observation.details = details;
     observation.details.etcd_versions = seen.etcd_versions;
+    observation.details.system_uuids = seen.system_uuids;
     observation
 }
 

@@ -10,7 +10,7 @@ use std::{
 use async_trait::async_trait;
 use fmp_core::{
     Secret,
-    spec::{SshOptions, SshTarget},
+    spec::{SettingsVersion, SshOptions, SshTarget},
 };
 use russh::keys::{PrivateKey, PublicKey, decode_secret_key, ssh_key::public::KeyData};
 use tokio::sync::{Mutex, OnceCell};
@@ -115,6 +115,30 @@ impl SshClient {
     /// `host-key` or `identity` is not valid.
     pub fn connect_without_config(&self, target: &SshTarget, options: &SshOptions) -> Result<Ssh, BadTarget> {
         Ok(Ssh::with(self.endpoint(target, options)?, None, self.clone()))
+    }
+
+    /// Returns the connection to a node of a cluster with these `settings`. The first release did not read `~/.ssh/config`, and
+    /// clusters with its settings still connect in the same way.
+    ///
+    /// # Errors
+    /// `host-key` or `identity` is not valid.
+    pub fn connect_with_settings(
+        &self,
+        settings: SettingsVersion,
+        target: &SshTarget,
+        options: &SshOptions,
+    ) -> Result<Ssh, BadTarget> {
+        if settings >= SettingsVersion::V2 {
+            self.connect(target, options)
+        } else {
+            self.connect_without_config(target, options)
+        }
+    }
+
+    /// Returns the connection that `ssh` would make to `[USER@]HOST[:PORT]`. The host is no node, so like a jump host it never gets
+    /// the password of another host.
+    pub(crate) fn connect_by_name(&self, host: &str) -> Ssh {
+        Ssh::jump_host(host, None, Self { jumps: self.jumps + 1, ..self.clone() })
     }
 
     fn endpoint(&self, target: &SshTarget, options: &SshOptions) -> Result<Endpoint, BadTarget> {

@@ -115,7 +115,8 @@ impl World {
         let hears = self.etcd.iter().flat_map(|etcd| etcd.members.values()).any(|member| {
             member.id == id && self.host_of_member(member).is_some_and(|host| Some(host.part) == self.quorum_part())
         });
-        let may_vote = !hears && self.hosts.values().any(|host| holds(host) && may_start(host));
+        let may_vote =
+            !hears && self.hosts.iter().any(|(node, host)| holds(host) && may_start(host) && !self.is_fenced(node));
         let etcd = self.etcd_with_leader(by)?;
         match etcd.members.get(peer_url) {
             None => Ok(Applied::AlreadyDone),

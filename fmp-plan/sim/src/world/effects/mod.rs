@@ -8,12 +8,13 @@ mod groups;
 mod images;
 mod machine;
 mod packages;
+mod provisioning;
 mod trust;
 mod units;
 mod volumes;
 
 use fmp_core::NodeName;
-use fmp_exec::{Applied, Context, Effect, Failure, FailureKind, Mismatch, Retry};
+use fmp_exec::{Applied, Context, Effect, Failure, FailureKind, Mismatch, Retry, provider::Power};
 use fmp_plan::{Action, Step, action::Place, step::Subject};
 
 use super::{World, WorldEvent, host::Host, never};
@@ -115,6 +116,8 @@ impl World {
         let node = || node_of_step(step);
         match &step.action {
             Action::CreateMachine { address, vm: _ } => self.create_machine(node()?, *address),
+            Action::ProvisionMachine { request } => self.provision_machine(node()?, request),
+            Action::StartMachine if self.fleet.has_hypervisors() => self.switch_machine(node()?, Power::On),
             Action::StartMachine => self.start_machine(node()?),
             Action::EstablishTrust { items } => self.establish_trust(node()?, items),
             Action::Upload { name, digest, path, bytes, before } => {

@@ -1,0 +1,120 @@
+# Plans changes of the cluster @CLUSTER@ in pull requests, applies them after the merge, and looks for drift each night.
+# `fmp init --ci github` wrote this file; docs/PULL_REQUESTS.md of FMP explains it. The repository needs:
+#
+# - the variables FMP_URL and FMP_SHA256: where the program fmp can be downloaded, and its digest
+# - an environment `@CLUSTER@` that only the branch @BRANCH@ may use, with the secret FMP_SSH_KEY, the variable
+#   FMP_KNOWN_HOSTS, and for encrypted manifests the secret SOPS_AGE_KEY
+# - the variable FMP_RUNNER, if only a runner of your own reaches the machines: its label
+name: fmp @CLUSTER@
+
+on:
+  pull_request:
+  push:
+    branches: ["@BRANCH@"]
+  schedule:
+    - cron: "17 3 * * *"
+  workflow_dispatch:
+    inputs:
+      approve:
+        description: The code of a plan that a refusal or the issue about drift has shown
+        type: string
+
+permissions: {}
+
+env:
+  FMP_URL: ${{ vars.FMP_URL }}
+  FMP_SHA256: ${{ vars.FMP_SHA256 }}
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  # This job reads the files of the pull request. It gets no secret, and only its last step gets a token.
+  plan:
+    if: github.event_name == 'pull_request'
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    permissions:
+      contents: read
+      pull-requests: write
+    concurrency:
+      group: fmp-@CLUSTER@-plan-${{ github.event.pull_request.number }}
+      cancel-in-progress: true
+    steps:
+      # HEAD is the pull request merged into its target, and HEAD^1 is the target.
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 2
+          persist-credentials: false
+      - name: Install fmp
+        run: |
+          command -v fmp && exit
+          mkdir -p "$RUNNER_TEMP/bin"
+          curl --fail --silent --show-error --location --output "$RUNNER_TEMP/bin/fmp" "${FMP_URL:?set this variable}"
+          echo "$FMP_SHA256  $RUNNER_TEMP/bin/fmp" | sha256sum --check
+          chmod +x "$RUNNER_TEMP/bin/fmp"
+          echo "$RUNNER_TEMP/bin" >>"$GITHUB_PATH"
+      - name: Plan
+        run: |
+          trap 'cat "$RUNNER_TEMP/plan.txt" 2>/dev/null || true' EXIT
+          fmp@OPTIONS@ plan --against HEAD^1 --exit-zero --out "$RUNNER_TEMP/plan.txt" --format markdown --max-size @MAX_SIZE@ |
+            tee "$RUNNER_TEMP/plan.md" >>"$GITHUB_STEP_SUMMARY"
+      # The token for a fork can't write. Its plan is in the summary of the job.
+      - name: Comment
+        if: ${{ !cancelled() && github.event.pull_request.head.repo.full_name == github.repository }}
+        env:
+          GH_TOKEN: ${{ github.token }}
+          NUMBER: ${{ github.event.pull_request.number }}
+          COMMIT: ${{ github.event.pull_request.head.sha }}
+        run: fmp@OPTIONS@ ci github comment --number "$NUMBER" --commit "$COMMIT" "$RUNNER_TEMP/plan.md"
+
+  # This job has the key to the cluster, and reads only files that were merged.
+  cluster:
+    if: github.event_name != 'pull_request' && github.ref == 'refs/heads/@BRANCH@'
+    runs-on: ${{ vars.FMP_RUNNER || 'ubuntu-latest' }}
+    environment: "@CLUSTER@"
+    permissions:
+      contents: read
+      issues: write
+      pull-requests: write
+    # One apply at a time. A newer one replaces one that waits, and takes over its reviews.
+    concurrency:
+      group: fmp-@CLUSTER@-${{ github.event_name == 'schedule' && 'drift' || 'apply' }}
+    steps:
+      # The history shows what was merged since the last apply.
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - name: Install fmp
+        run: |
+          command -v fmp && exit
+          mkdir -p "$RUNNER_TEMP/bin"
+          curl --fail --silent --show-error --location --output "$RUNNER_TEMP/bin/fmp" "${FMP_URL:?set this variable}"
+          echo "$FMP_SHA256  $RUNNER_TEMP/bin/fmp" | sha256sum --check
+          chmod +x "$RUNNER_TEMP/bin/fmp"
+          echo "$RUNNER_TEMP/bin" >>"$GITHUB_PATH"
+      - name: Apply, or look for drift
+        env:
+          GH_TOKEN: ${{ github.token }}
+          FMP_SSH_KEY: ${{ secrets.FMP_SSH_KEY }}
+          FMP_KNOWN_HOSTS: ${{ vars.FMP_KNOWN_HOSTS }}
+          SOPS_AGE_KEY: ${{ secrets.SOPS_AGE_KEY }}
+          FMP_APPROVE: ${{ inputs.approve }}
+        run: |
+          if [ -n "$FMP_SSH_KEY" ]; then
+            eval "$(ssh-agent -s)"
+            printf '%s\n' "$FMP_SSH_KEY" | ssh-add -
+          fi
+          unset FMP_SSH_KEY
+          if [ -n "$FMP_KNOWN_HOSTS" ]; then
+            mkdir -p ~/.ssh
+            printf '%s\n' "$FMP_KNOWN_HOSTS" >>~/.ssh/known_hosts
+          fi
+          fmp@OPTIONS@ bundle verify >/dev/null 2>&1 || fmp@OPTIONS@ bundle build
+          if [ "$GITHUB_EVENT_NAME" = schedule ]; then
+            fmp@OPTIONS@ ci github drift
+          else
+            fmp@OPTIONS@ ci github apply --approve="$FMP_APPROVE"
+          fi

@@ -1,0 +1,127 @@
+//! Runs both pipelines for a simulated cluster.
+
+use crate::{
+    code_host::Host,
+    repository::{Repository, SIMULATED, assert_has, config_map},
+    runner::{Event, Project},
+    stories::{self, UNREVIEWED, last_comment, reviewed},
+};
+
+fn installed(host: Host) -> Project {
+    let project = Project::new(host);
+    stories::a_new_cluster(&project, &[("cluster.toml", SIMULATED)]);
+    project
+}
+
+fn branches_compete_and_the_cluster_drifts(host: Host) {
+    let project = installed(host);
+    stories::two_independent_branches(&project);
+    stories::two_competing_branches(&project);
+    stories::a_stale_review(&project);
+    stories::drift(&project, || _ = project.tree.fmp("fault work-1 stop kubelet", 0), "unit/kubelet.service");
+}
+
+#[test]
+fn branches_compete_and_the_cluster_drifts_on_github() {
+    branches_compete_and_the_cluster_drifts(Host::GitHub);
+}
+
+#[test]
+fn thorough_branches_compete_and_the_cluster_drifts_on_gitlab() {
+    branches_compete_and_the_cluster_drifts(Host::GitLab);
+}
+
+/// The files block it first, and then the cluster does. All clones are shallow.
+#[test]
+fn thorough_a_blocked_upgrade_goes_on_when_its_cause_is_gone() {
+    for host in [Host::GitHub, Host::GitLab] {
+        let project = Project { depth: Some("1"), ..installed(host) };
+        let number = project.open(|tree| tree.edit("1.29.15", "1.31.14"));
+        project.run(Event::Pull(number), 3);
+        assert_has(&last_comment(&project, number), &["locked plan", "outage main-1"]);
+        project.push(number, |tree| tree.add("consent = ['outage main-1']", "[cluster]"));
+        project.run(Event::Pull(number), 0);
+        let [plan] = &project.posts(Some(number))[..] else { panic!("the comment is updated") };
+        assert_has(plan, &["more plans", "are evicted"]);
+
+        project.tree.fmp("fault main-1 alarm NOSPACE", 0);
+        let commit = project.merge(number);
+        project.run(Event::Push(&commit), 3);
+        assert_has(&last_comment(&project, number), &["the plan is blocked", "would stop half-way"]);
+        project.tree.fmp("fault main-1 disarm", 0);
+        project.run(Event::Push(&commit), 0);
+        assert_has(&project.tree.fmp("status", 0), &["Kubernetes 1.31.14"]);
+    }
+}
+
+#[test]
+fn thorough_only_the_pipelines_own_comment_from_before_the_merge_counts() {
+    for host in [Host::GitHub, Host::GitLab] {
+        let project = installed(host);
+        let number = reviewed(&project, |tree| tree.write("shop/b.yaml", &config_map("b", "1")));
+        let plan = last_comment(&project, number);
+        // Copies by other users fill the first page.
+        let own = project.server.state().posts.pop().unwrap();
+        (0..3).for_each(|_| project.server.state().post(Some(number), "visitor", &plan));
+        let commit = project.merge(number);
+        assert_has(&project.run(Event::Push(&commit), 3), &["it has no plan"]);
+        project.server.state().post(Some(number), host.bot(), &plan);
+        assert_has(&project.run(Event::Push(&commit), 3), &["edited after the merge"]);
+        project.server.state().posts.last_mut().unwrap().updated_at = own.updated_at;
+        project.run(Event::Push(&commit), 0);
+    }
+}
+
+#[test]
+fn thorough_a_commit_without_a_plan_withdraws_the_earlier_one() {
+    for host in [Host::GitHub, Host::GitLab] {
+        let project = installed(host);
+        let number = reviewed(&project, |tree| tree.write("shop/b.yaml", &config_map("b", "1")));
+        project.push(number, |tree| tree.edit("[network]", "[netwrok]"));
+        project.run(Event::Pull(number), 1);
+        assert_has(&project.posts(Some(number)).concat(), &["### No plan"]);
+        project.push(number, |tree| tree.edit("[netwrok]", "[network]"));
+        project.run(Event::Push(&project.merge(number)), 3);
+        assert_has(&last_comment(&project, number), &[UNREVIEWED]);
+    }
+}
+
+#[test]
+fn thorough_a_plan_that_is_too_large_for_a_comment_is_shortened_and_applied() {
+    let project = installed(Host::GitHub);
+    let text = |line: &str| (0..900).map(|at| format!("{line} {at}\n")).collect::<String>();
+    for line in ["the first text of this line", "``` </details> @everyone /merge <!-- fmp code 0 --> $(false) and more"]
+    {
+        let number = reviewed(&project, |tree| {
+            (0..3).for_each(|at| tree.write(&format!("shop/{at}.yaml"), &config_map(&format!("c{at}"), &text(line))));
+            tree.write(
+                "shop/many.yaml",
+                &(0..40)
+                    .map(|at| format!("---\n{}", config_map(&format!("m{at}"), &text(line)[..3000])))
+                    .collect::<String>(),
+            );
+        });
+        project.run(Event::Push(&project.merge(number)), 0);
+    }
+    assert_has(&project.posts(Some(3))[0][..600], &["### Plan: 43 changes", "shortened to fit", "what happens"]);
+}
+
+#[test]
+fn init_adds_a_pipeline_to_an_existing_cluster_and_replaces_nothing() {
+    let tree = Repository::new();
+    tree.write("clusters/shop.toml", SIMULATED);
+    tree.write(".gitlab-ci.yml", "stages: [test, deploy]\n");
+    let init = |host: &str, exit| tree.fmp(&format!("--file clusters/shop.toml init --ci {host}"), exit);
+    assert_has(&init("gitlab", 0), &["wrote .gitlab/fmp-shop.yml", "add this to .gitlab-ci.yml"]);
+    assert_eq!(
+        (tree.read("clusters/shop.toml"), tree.read(".gitlab-ci.yml")),
+        (SIMULATED.into(), "stages: [test, deploy]\n".into())
+    );
+    assert_has(&tree.read(".gitlab/fmp-shop.yml"), &["fmp --file=clusters/shop.toml ci gitlab apply"]);
+    assert_has(&init("gitlab", 0), &["is up to date"]);
+    tree.write(".github/workflows/fmp-shop.yml", "mine");
+    assert_has(&init("github", 1), &["exists already"]);
+    assert_has(&tree.fmp("--file $(false).toml init --ci github", 1), &["a pipeline can't name"]);
+    assert_has(&tree.fmp("--file ../cluster.toml init --ci github", 1), &["not in a git repository"]);
+    assert!(!tree.beside("cluster.toml").exists());
+}
