@@ -1,5 +1,7 @@
 //! The entry for programs: from a specification, a lock and an observation to a plan with its verdict.
 
+use std::borrow::Cow;
+
 use fmp_core::{bundle::Lock, manifest::Unread, observed::Observation, role::LowerError, spec::Spec, upgrade::Route};
 
 use crate::{
@@ -34,7 +36,7 @@ use crate::{
 #[derive(Debug, Clone)]
 pub struct Planner<'a> {
     spec: &'a Spec,
-    route: Route,
+    route: Cow<'a, Route>,
     unread: Unread,
     checkout: Checkout,
 }
@@ -45,7 +47,13 @@ impl<'a> Planner<'a> {
     /// # Errors
     /// The lock is for an upgrade, and lacks a minor version on its way.
     pub fn new(spec: &'a Spec, lock: &Lock) -> Result<Self, LowerError> {
-        Ok(Self { spec, route: Route::new(spec, lock)?, unread: Unread::default(), checkout: Checkout::Current })
+        Ok(Self::on_route(spec, Cow::Owned(Route::new(spec, lock)?)))
+    }
+
+    /// Like [`new`](Self::new), for a caller that has the route of `spec` already.
+    #[doc(hidden)]
+    pub fn on_route(spec: &'a Spec, route: Cow<'a, Route>) -> Self {
+        Self { spec, route, unread: Unread::default(), checkout: Checkout::Current }
     }
 
     /// Names the files in folders of manifests that gave no object. Plans then delete no object that may have been in such a file.
@@ -85,7 +93,7 @@ impl<'a> Planner<'a> {
 
     /// The parts of [`plan`](Self::plan), for a caller that asks the hosts for more facts between them.
     #[doc(hidden)]
-    pub const fn goal(&self) -> Goal<'_> {
+    pub fn goal(&self) -> Goal<'_> {
         Goal::new(self.spec, &self.route, &self.unread).with_checkout(self.checkout)
     }
 }

@@ -11,6 +11,7 @@ mod simulated_lock;
 pub(crate) mod text;
 
 use std::{
+    borrow::Cow,
     fmt,
     path::{Path, PathBuf},
     sync::OnceLock,
@@ -287,12 +288,7 @@ impl Cluster {
 
     /// The planner for the files of this cluster. It does not know the state of the checkout, which depends on an observation.
     pub(crate) fn planner(&self) -> Result<Planner<'_>> {
-        Ok(Planner::new(&self.spec, &self.lock)?.with_unread(self.unread_files()?.clone()))
-    }
-
-    /// The inputs of plans that do not depend on an observation.
-    pub(crate) fn goal(&self) -> Result<Goal<'_>> {
-        Ok(Goal::new(&self.spec, self.route()?, self.unread_files()?))
+        Ok(Planner::on_route(&self.spec, Cow::Borrowed(self.route()?)).with_unread(self.unread_files()?.clone()))
     }
 
     /// The folder of `cluster.toml`.

@@ -61,7 +61,7 @@ pub(crate) enum Command {
     Observe(ObserveArgs),
     /// Show the state of etcd, the apiservers, the nodes and the entrances
     Status(StatusArgs),
-    /// List the machines, switch one off or on, or delete one
+    /// List, import, switch or delete machines
     Machines(MachinesArgs),
     /// Show which versions of cluster.toml were applied, by whom and when
     History(HistoryArgs),
@@ -85,9 +85,6 @@ pub(crate) enum Command {
     Rehearse(RehearseArgs),
     /// Cause a fault in a simulated cluster (`kind = "sim"`)
     Fault(FaultArgs),
-    /// Import machines that another tool lists
-    #[command(subcommand)]
-    Machines(MachinesCommand),
     /// Build, verify or list the bundle: the programs and images that FMP installs
     #[command(subcommand)]
     Bundle(BundleCommand),

@@ -128,13 +128,13 @@ fn notes(machines: &[Machine]) -> String {
     let mut notes: Vec<(&str, Vec<&str>)> = Vec::new();
     for (note, name) in machines.iter().filter_map(|machine| Some((machine.note.as_deref()?, machine.node.as_str()))) {
         match notes.iter_mut().find(|(known, _)| *known == note) {
-            Some((_, nodes)) => nodes.push(name),
+            Some((_, names)) => names.push(name),
             None => notes.push((note, vec![name])),
         }
     }
     notes
         .iter()
-        .map(|(note, nodes)| format!("\n{}", output::wrapped("", &format!("{}: {note}", nodes.join(", ")))))
+        .map(|(note, names)| format!("\n{}", output::wrapped("", &format!("{}: {note}", names.join(", ")))))
         .collect()
 }
 

@@ -84,7 +84,6 @@ pub(crate) async fn run(cli: Cli) -> miette::Result<Exit> {
         Command::Completion(args) => Ok(shell::completion(&args)),
         Command::Version => Ok(shell::version()),
         Command::Man(args) => shell::man(&args),
-        Command::Machines(command) => machines::run(&files, &command),
         Command::Platform(command) => platform::run(command),
         Command::Bundle(command) => bundle::run(&files, command),
     }

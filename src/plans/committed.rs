@@ -52,7 +52,7 @@ pub(crate) fn compare_with_text(
     let own = cluster.checkout(observed);
     let has_history = |checkout: &Checkout| *checkout != own && AppliedFile::commit(observed).is_some();
     for checkout in [Checkout::Current, Checkout::Unknown].into_iter().filter(has_history) {
-        let planned = cluster.goal()?.with_checkout(checkout).plan(observed, &observed.details);
+        let planned = cluster.planner()?.with_checkout(checkout).plan(observed);
         if planned.is_ok_and(|planned| is_committed(&render::text_in(&planned.plan, format))) {
             return Ok(None);
         }

@@ -231,7 +231,7 @@ async fn compare_and_apply(tree: &Repository, world: &MemoryWorld, counts: &mut 
         (options.first, options.approval, options.waits_for_api) =
             (Some((observed.observed, live.plan)), Approval::FirstPlan, false);
         let providers: [Arc<dyn Provider>; 1] = [Arc::new(world.clone())];
-        let report = fmp::apply(cluster.spec(), cluster.lock(), &providers, options).await.unwrap();
+        let report = Box::pin(fmp::apply(cluster.spec(), cluster.lock(), &providers, options)).await.unwrap();
         if report.is_in_sync() {
             return true;
         }

@@ -16,10 +16,10 @@ impl VirtualMachines {
             match self.find(node, &listing).await {
                 Found::Absent(_) => _ = missing.insert(node.clone(), request.clone()),
                 Found::Foreign(why) => {
-                    findings.push(error(node.as_str(), "machine", why, "rename or remove that machine"))
+                    findings.push(error(node.as_str(), "machine", why, "rename or remove that machine"));
                 }
                 Found::Unclear(why) => {
-                    findings.push(error(node.as_str(), "machine", why, "look at it on the hypervisor"))
+                    findings.push(error(node.as_str(), "machine", why, "look at it on the hypervisor"));
                 }
                 // The hypervisor's own check reports why there is no proof.
                 Found::Made(_) | Found::Unproven(_) => {}

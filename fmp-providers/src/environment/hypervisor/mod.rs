@@ -82,12 +82,11 @@ impl VirtualMachines {
             return Ok(key);
         }
         let mut search = self.search.lock().await;
-        let (_, listing) = match search.take().filter(|(arrived, _)| *arrived > asked) {
-            Some(recent) => search.insert(recent),
-            None => {
-                let listing = self.list().await;
-                search.insert((Instant::now(), listing))
-            }
+        let (_, listing) = if let Some(recent) = search.take().filter(|(arrived, _)| *arrived > asked) {
+            search.insert(recent)
+        } else {
+            let listing = self.list().await;
+            search.insert((Instant::now(), listing))
         };
         known().ok_or_else(|| match listing.silent.values().next() {
             Some(error) => format!("its host key is not known, since {error}"),

@@ -17,7 +17,7 @@ pub(super) const QUESTION: Duration = Duration::from_secs(20);
 pub(super) const CHANGE: Duration = Duration::from_mins(3);
 
 /// The time limit for copying an image. A gigabyte needs 45 minutes at 3 Mbit/s.
-pub(super) const COPY: Duration = Duration::from_mins(120);
+pub(super) const COPY: Duration = Duration::from_hours(2);
 
 /// The pause before a busy pool is asked again.
 const PAUSE: Duration = Duration::from_secs(2);

@@ -55,8 +55,8 @@ impl Story {
 
     /// Retires `main-3`, and adds `main-4` on `hv-1`.
     fn exchange_main(&mut self, environment: &str) {
-        self.text +=
-            &format!("[nodes.main-4]\nrole = 'main'\naddress = '198.18.0.4'\n{}", super::machine(environment, 4));
+        self.text += "[nodes.main-4]\nrole = 'main'\naddress = '198.18.0.4'\n";
+        self.text += &super::machine(environment, 4);
         self.edit([FileEdit::Retire(node("main-3"))]);
     }
 
