@@ -1,5 +1,7 @@
 //! Runs both pipelines for a simulated cluster.
 
+use std::{fs, os::unix::fs::PermissionsExt as _};
+
 use crate::{
     code_host::Host,
     repository::{Repository, SIMULATED, assert_has, config_map},
@@ -104,6 +106,35 @@ fn thorough_a_plan_that_is_too_large_for_a_comment_is_shortened_and_applied() {
         project.run(Event::Push(&project.merge(number)), 0);
     }
     assert_has(&project.posts(Some(3))[0][..600], &["### Plan: 43 changes", "shortened to fit", "what happens"]);
+}
+
+/// The pipeline of a cluster on machines, whose runner has shell scripts in place of these programs.
+fn with_stand_ins(host: Host, programs: &[(&str, &str)]) -> Project {
+    let project = Project::new(host);
+    project.tree.write("cluster.toml", SIMULATED);
+    project.tree.edit("'sim'", "'ssh'");
+    project.tree.edit("settings", "profile = 'general'\nsettings");
+    project.tree.fmp(host.pick("init --ci github", "init --ci gitlab"), 0);
+    project.tree.write("bundle.lock", "the merged lock\n");
+    project.tree.commit();
+    project.tree.git(&["push", "origin", "main"]);
+    for (name, script) in programs {
+        let path = project.tree.beside("bin").join(name);
+        // It may be a link to the real program.
+        _ = fs::remove_file(&path);
+        fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+    project
+}
+
+/// With an empty store, a build leaves out or replaces `fmp-host`.
+#[test]
+fn a_new_runner_keeps_the_merged_lock() {
+    let fmp = "case $2 in verify) exit 1 ;; build) echo another >bundle.lock ;; *) cat bundle.lock ;; esac";
+    for host in [Host::GitHub, Host::GitLab] {
+        assert_has(&with_stand_ins(host, &[("fmp", fmp)]).run(Event::Night, 0), &["the merged lock"]);
+    }
 }
 
 #[test]

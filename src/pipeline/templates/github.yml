@@ -1,7 +1,7 @@
 # Plans changes of the cluster @CLUSTER@ in pull requests, applies them after the merge, and looks for drift each night.
 # `fmp init --ci github` wrote this file; docs/PULL_REQUESTS.md of FMP explains it. The repository needs:
 #
-# - the variables FMP_URL and FMP_SHA256: where the program fmp can be downloaded, and its digest
+# - the variables FMP_URL and FMP_SHA256: where the Debian package of FMP can be downloaded, and its digest
 # - an environment `@CLUSTER@` that only the branch @BRANCH@ may use, with the secret FMP_SSH_KEY, the variable
 #   FMP_KNOWN_HOSTS, and for encrypted manifests the secret SOPS_AGE_KEY
 # - the variable FMP_RUNNER, if only a runner of your own reaches the machines: its label
@@ -50,11 +50,10 @@ jobs:
       - name: Install fmp
         run: |
           command -v fmp && exit
-          mkdir -p "$RUNNER_TEMP/bin"
-          curl --fail --silent --show-error --location --output "$RUNNER_TEMP/bin/fmp" "${FMP_URL:?set this variable}"
-          echo "$FMP_SHA256  $RUNNER_TEMP/bin/fmp" | sha256sum --check
-          chmod +x "$RUNNER_TEMP/bin/fmp"
-          echo "$RUNNER_TEMP/bin" >>"$GITHUB_PATH"
+          curl --fail --silent --show-error --location --output "$RUNNER_TEMP/fmp.deb" "${FMP_URL:?set this variable}"
+          echo "$FMP_SHA256  $RUNNER_TEMP/fmp.deb" | sha256sum --check
+          dpkg-deb --extract "$RUNNER_TEMP/fmp.deb" "$RUNNER_TEMP/fmp"
+          echo "$RUNNER_TEMP/fmp/usr/bin" >>"$GITHUB_PATH"
       - name: Plan
         run: |
           trap 'cat "$RUNNER_TEMP/plan.txt" 2>/dev/null || true' EXIT
@@ -90,11 +89,10 @@ jobs:
       - name: Install fmp
         run: |
           command -v fmp && exit
-          mkdir -p "$RUNNER_TEMP/bin"
-          curl --fail --silent --show-error --location --output "$RUNNER_TEMP/bin/fmp" "${FMP_URL:?set this variable}"
-          echo "$FMP_SHA256  $RUNNER_TEMP/bin/fmp" | sha256sum --check
-          chmod +x "$RUNNER_TEMP/bin/fmp"
-          echo "$RUNNER_TEMP/bin" >>"$GITHUB_PATH"
+          curl --fail --silent --show-error --location --output "$RUNNER_TEMP/fmp.deb" "${FMP_URL:?set this variable}"
+          echo "$FMP_SHA256  $RUNNER_TEMP/fmp.deb" | sha256sum --check
+          dpkg-deb --extract "$RUNNER_TEMP/fmp.deb" "$RUNNER_TEMP/fmp"
+          echo "$RUNNER_TEMP/fmp/usr/bin" >>"$GITHUB_PATH"
       - name: Apply, or look for drift
         env:
           GH_TOKEN: ${{ github.token }}
@@ -112,7 +110,8 @@ jobs:
             mkdir -p ~/.ssh
             printf '%s\n' "$FMP_KNOWN_HOSTS" >>~/.ssh/known_hosts
           fi
-          fmp@OPTIONS@ bundle verify >/dev/null 2>&1 || fmp@OPTIONS@ bundle build
+          # A build of the bundle may rewrite its lock. Only the merged lock was reviewed.
+          fmp@OPTIONS@ bundle verify >/dev/null 2>&1 || { fmp@OPTIONS@ bundle build; git restore .; }
           if [ "$GITHUB_EVENT_NAME" = schedule ]; then
             fmp@OPTIONS@ ci github drift
           else

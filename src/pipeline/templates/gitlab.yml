@@ -1,7 +1,7 @@
 # Plans changes of the cluster @CLUSTER@ in merge requests, applies them after the merge, and looks for drift each night.
 # `fmp init --ci gitlab` wrote this file; docs/PULL_REQUESTS.md of FMP explains it. The project needs:
 #
-# - the variables FMP_URL and FMP_SHA256: where the program fmp can be downloaded, and its digest
+# - the variables FMP_URL and FMP_SHA256: where the Debian package of FMP can be downloaded, and its digest
 # - the masked variable GITLAB_TOKEN for the environments `fmp/*`: a token with the role Reporter and the scope `api`
 # - protected variables for the environment `fmp/clusters/@CLUSTER@`: FMP_SSH_KEY, FMP_KNOWN_HOSTS, and for encrypted
 #   manifests SOPS_AGE_KEY
@@ -21,10 +21,10 @@
       fi
       if ! command -v fmp; then
         programs=$(mktemp -d)
-        curl --fail --silent --show-error --location --output "$programs/fmp" "${FMP_URL:?set this variable}"
-        echo "$FMP_SHA256  $programs/fmp" | sha256sum --check
-        chmod +x "$programs/fmp"
-        export PATH="$programs:$PATH"
+        curl --fail --silent --show-error --location --output "$programs/fmp.deb" "${FMP_URL:?set this variable}"
+        echo "$FMP_SHA256  $programs/fmp.deb" | sha256sum --check
+        dpkg-deb --extract "$programs/fmp.deb" "$programs/fmp"
+        export PATH="$programs/fmp/usr/bin:$PATH"
       fi
 
 # This job reads the files of the merge request. It has no environment, so it gets neither the token nor the key.
@@ -91,7 +91,8 @@ fmp @CLUSTER@ comment:
         mkdir -p ~/.ssh
         printf '%s\n' "$FMP_KNOWN_HOSTS" >>~/.ssh/known_hosts
       fi
-      fmp@OPTIONS@ bundle verify >/dev/null 2>&1 || fmp@OPTIONS@ bundle build
+      # A build of the bundle may rewrite its lock. Only the merged lock was reviewed.
+      fmp@OPTIONS@ bundle verify >/dev/null 2>&1 || { fmp@OPTIONS@ bundle build; git restore .; }
       if [ "$CI_PIPELINE_SOURCE" = schedule ]; then
         fmp@OPTIONS@ ci gitlab drift
       else
