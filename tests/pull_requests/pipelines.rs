@@ -138,6 +138,20 @@ fn a_new_runner_keeps_the_merged_lock() {
 }
 
 #[test]
+fn the_ssh_agent_ends_with_a_job_that_fails() {
+    let programs = [
+        ("fmp", "[ \"$1\" = bundle ] || exit 3"),
+        ("ssh-agent", "echo \"agent $1\" >&2"),
+        ("ssh-add", "cat >/dev/null"),
+    ];
+    for host in [Host::GitHub, Host::GitLab] {
+        let mut project = with_stand_ins(host, &programs);
+        project.runner.insert("FMP_SSH_KEY".to_owned(), "canary-ssh".to_owned());
+        assert_has(&project.run(Event::Night, 3), &["agent -s\nagent -k\n"]);
+    }
+}
+
+#[test]
 fn init_adds_a_pipeline_to_an_existing_cluster_and_replaces_nothing() {
     let tree = Repository::new();
     tree.write("clusters/shop.toml", SIMULATED);

@@ -103,6 +103,8 @@ jobs:
         run: |
           if [ -n "$FMP_SSH_KEY" ]; then
             eval "$(ssh-agent -s)"
+            # The next job of this runner may be that of a pull request.
+            trap 'ssh-agent -k >/dev/null' EXIT
             printf '%s\n' "$FMP_SSH_KEY" | ssh-add -
           fi
           unset FMP_SSH_KEY

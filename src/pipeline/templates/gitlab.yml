@@ -84,6 +84,8 @@ fmp @CLUSTER@ comment:
     - |
       if [ -n "$FMP_SSH_KEY" ]; then
         eval "$(ssh-agent -s)"
+        # The next job of this runner may be that of a merge request.
+        trap 'ssh-agent -k >/dev/null' EXIT
         printf '%s\n' "$FMP_SSH_KEY" | ssh-add -
       fi
       unset FMP_SSH_KEY
