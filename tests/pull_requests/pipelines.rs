@@ -88,6 +88,20 @@ fn thorough_a_commit_without_a_plan_withdraws_the_earlier_one() {
     }
 }
 
+/// The queue runs after the approval, so its plan is not reviewed.
+#[test]
+fn a_merge_queue_writes_no_comment() {
+    for host in [Host::GitHub, Host::GitLab] {
+        let project = Project::new(host);
+        let number = project.open(|tree| {
+            tree.write("cluster.toml", SIMULATED);
+            tree.fmp(host.pick("init --ci github", "init --ci gitlab"), 0);
+        });
+        project.run(Event::Queue(number), 0);
+        assert_eq!(project.posts(Some(number)), [""; 0]);
+    }
+}
+
 #[test]
 fn thorough_a_plan_that_is_too_large_for_a_comment_is_shortened_and_applied() {
     let project = installed(Host::GitHub);

@@ -25,6 +25,8 @@ const WORLD: &str = "cluster.sim.json";
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Event<'a> {
     Pull(usize),
+    /// A pull request enters the merge queue, which GitLab calls a merge train.
+    Queue(usize),
     /// A push of this commit to the default branch.
     Push(&'a str),
     Night,
@@ -126,7 +128,7 @@ impl Project {
                 self.tree.git(&["switch", "main"]);
                 commit
             }
-            Event::Pull(number) => self.pull(number).commit,
+            Event::Pull(number) | Event::Queue(number) => self.pull(number).commit,
             Event::Push(commit) => commit.to_owned(),
             Event::Night | Event::Approval(_) => self.tree.git(&["rev-parse", "main"]),
         };
@@ -190,6 +192,10 @@ impl Project {
                 ("github.event.pull_request.head.repo.full_name", "shop/cluster"),
                 ("github.repository", "shop/cluster"),
             ]),
+            Event::Queue(number) => variables(&[
+                ("github.event_name", "merge_group"),
+                ("github.ref", &format!("refs/heads/gh-readonly-queue/main/pr-{number}")),
+            ]),
             Event::Push(_) => variables(&[("github.event_name", "push")]),
             Event::Night => variables(&[("github.event_name", "schedule")]),
             Event::Approval(code) => variables(&[("github.event_name", "workflow_dispatch"), ("inputs.approve", code)]),
@@ -241,8 +247,12 @@ impl Project {
             ("CI_COMMIT_SHA", commit),
         ]);
         context.extend(match event {
-            Event::Pull(number) => variables(&[
+            Event::Pull(number) | Event::Queue(number) => variables(&[
                 ("CI_PIPELINE_SOURCE", "merge_request_event"),
+                (
+                    "CI_MERGE_REQUEST_EVENT_TYPE",
+                    if matches!(event, Event::Queue(_)) { "merge_train" } else { "detached" },
+                ),
                 ("CI_COMMIT_BRANCH", ""),
                 ("CI_COMMIT_REF_NAME", &self.pull(number).branch),
                 ("CI_MERGE_REQUEST_IID", &number.to_string()),

@@ -9,6 +9,8 @@ name: fmp @CLUSTER@
 
 on:
   pull_request:
+  # A merge queue waits for required jobs. They are skipped there, which counts as success.
+  merge_group:
   push:
     branches: ["@BRANCH@"]
   schedule:

@@ -56,7 +56,10 @@ fmp @CLUSTER@ comment:
   stage: test
   needs: [fmp @CLUSTER@ plan]
   rules:
-    - if: $CI_PIPELINE_SOURCE == "merge_request_event" && $CI_PROJECT_ID == $CI_MERGE_REQUEST_PROJECT_ID
+    # A merge train runs after the approval, so its plan must not replace the one that was reviewed.
+    - if: >-
+        $CI_PIPELINE_SOURCE == "merge_request_event" && $CI_PROJECT_ID == $CI_MERGE_REQUEST_PROJECT_ID &&
+        $CI_MERGE_REQUEST_EVENT_TYPE != "merge_train"
       when: always
   environment:
     name: fmp/comments
