@@ -174,6 +174,8 @@ impl Project {
                 own.extend(named.map(|(name, value)| (name.clone(), evaluate(value.as_str().unwrap(), &context))));
                 let script = step["run"].as_str().unwrap();
                 assert!(!script.contains("${{"), "no text becomes part of a script: {script}");
+                let prints_plan = script.contains(" --against ") || script.contains(" ci github apply ");
+                assert!(!prints_plan || script.contains("::stop-commands::"), "a plan stays text in the log: {script}");
                 self.run_script(script, (&clone, has_key), &own, &mut run);
             }
         }

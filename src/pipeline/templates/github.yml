@@ -58,6 +58,8 @@ jobs:
           echo "$RUNNER_TEMP/fmp/usr/bin" >>"$GITHUB_PATH"
       - name: Plan
         run: |
+          # The runner would take some lines of a plan for its own commands.
+          echo "::stop-commands::$(cat /proc/sys/kernel/random/uuid)"
           trap 'cat "$RUNNER_TEMP/plan.txt" 2>/dev/null || true' EXIT
           fmp@OPTIONS@ plan --against HEAD^1 --exit-zero --out "$RUNNER_TEMP/plan.txt" --format markdown --max-size @MAX_SIZE@ |
             tee "$RUNNER_TEMP/plan.md" >>"$GITHUB_STEP_SUMMARY"
@@ -103,6 +105,7 @@ jobs:
           SOPS_AGE_KEY: ${{ secrets.SOPS_AGE_KEY }}
           FMP_APPROVE: ${{ inputs.approve }}
         run: |
+          echo "::stop-commands::$(cat /proc/sys/kernel/random/uuid)"
           if [ -n "$FMP_SSH_KEY" ]; then
             eval "$(ssh-agent -s)"
             # The next job of this runner may be that of a pull request.
