@@ -6,7 +6,7 @@
 use std::{
     collections::BTreeSet,
     fs,
-    os::unix::fs::symlink,
+    os::unix::fs::{PermissionsExt as _, symlink},
     path::{Component, Path, PathBuf},
 };
 
@@ -85,7 +85,9 @@ fn find_commit(folder: &Path, revision: &str) -> miette::Result<String> {
 
 /// Opens the cluster as `commit` has it. `below` is the path from `root` to the folder of `cluster.toml`.
 fn open_commit(files: &Files, (root, below): (&Path, &Path), commit: &str) -> miette::Result<Option<Cluster>> {
-    let temporary = tempfile::tempdir().into_diagnostic()?;
+    // The copy has all files of the repository, also those that a filter of git decrypts.
+    let private = fs::Permissions::from_mode(0o700);
+    let temporary = tempfile::Builder::new().permissions(private).tempdir().into_diagnostic()?;
     let copy = temporary.path().join(&commit[..SHORT]);
     // `git archive` would leave out the files with the attribute `export-ignore`.
     let prefix = format!("--prefix={}/", copy.display());

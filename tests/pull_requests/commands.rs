@@ -196,6 +196,15 @@ fn files_that_git_does_not_have_count_as_unchanged() {
 }
 
 #[test]
+fn other_users_cannot_read_the_copy_of_a_revision() {
+    let tree = committed("");
+    tree.write(".git/info/attributes", "cluster.toml filter=mode\n");
+    tree.git(&["config", "filter.mode.smudge", "ls -ld \"$(dirname \"$GIT_INDEX_FILE\")\" >../mode; cat"]);
+    tree.fmp("plan --against HEAD", 0);
+    assert_has(&fs::read_to_string(tree.beside("mode")).unwrap(), &["drwx------"]);
+}
+
+#[test]
 fn validate_reports_mistakes_in_all_files_without_a_host() {
     let tree = committed("");
     tree.edit("'sim'", "'ssh'");
