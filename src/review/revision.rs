@@ -91,7 +91,7 @@ fn open_commit(files: &Files, (root, below): (&Path, &Path), commit: &str) -> mi
     let copy = temporary.path().join(&commit[..SHORT]);
     // `git archive` would leave out the files with the attribute `export-ignore`.
     let prefix = format!("--prefix={}/", copy.display());
-    for args in [&["read-tree", commit][..], &["checkout-index", "--all", "--ignore-skip-worktree-bits", &prefix]] {
+    for args in [&["read-tree", commit][..], &["checkout-index", "--all", &prefix]] {
         let mut git = git_in(root);
         let ended = git.env("GIT_INDEX_FILE", temporary.path().join("index")).args(args).output().into_diagnostic()?;
         if !ended.status.success() {

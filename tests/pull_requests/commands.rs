@@ -205,6 +205,18 @@ fn other_users_cannot_read_the_copy_of_a_revision() {
 }
 
 #[test]
+fn a_sparse_checkout_has_all_files_of_the_revision() {
+    let tree = committed("old = 'old'\n");
+    tree.write("old/b.yaml", &config_map("b", "1"));
+    tree.commit();
+    tree.git(&["sparse-checkout", "init", "--cone"]);
+    tree.git(&["sparse-checkout", "set", "shop"]);
+    assert!(!tree.path("old").exists());
+    tree.edit("old = 'old'\n", "");
+    assert_has(&tree.save("plan --against HEAD", "plan.txt"), &["ConfigMap/default/b"]);
+}
+
+#[test]
 fn validate_reports_mistakes_in_all_files_without_a_host() {
     let tree = committed("");
     tree.edit("'sim'", "'ssh'");
