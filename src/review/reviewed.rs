@@ -31,11 +31,12 @@ impl Saved {
     pub fn read(path: &Path) -> Result<Self> {
         let text = text::read(path).kind(ErrorKind::Input)?;
         let mut reviewed = Reviewed::default();
-        let is_whole = if Review::is_in(&text) {
+        // Markdown comes first, since its code blocks may quote a text that looks like a review.
+        let is_whole = if text.starts_with("### ") || text.starts_with("<!-- ") {
+            reviewed.add_markdown(&text)
+        } else if Review::is_in(&text) {
             reviewed.reviews.extend(Review::parse(&text));
             !reviewed.reviews.is_empty()
-        } else if text.starts_with("### ") || text.starts_with("<!-- ") {
-            reviewed.add_markdown(&text)
         } else if render::format_of(&text).is_some() {
             reviewed.text = Some((path.to_owned(), text));
             true

@@ -86,6 +86,15 @@ fn a_review_that_does_not_fit_into_a_comment_allows_exactly_its_plan() {
 }
 
 #[test]
+fn a_review_that_a_comment_only_quotes_allows_nothing() {
+    let tree = committed("");
+    let quoted = format!("\n```text\n{}```\n", tree.save("plan --against HEAD^", "plan.txt"));
+    let in_sync = tree.save("plan --against HEAD --format markdown", "plan.md");
+    fs::write(tree.beside("plan.md"), in_sync.replacen('\n', &quoted, 1)).unwrap();
+    assert_has(&tree.fmp("apply ../plan.md --yes", 3), &["needs more than what was reviewed"]);
+}
+
+#[test]
 fn a_revision_may_have_rotated_its_keys() {
     let tree = committed(
         "[keys.kubernetes]\nuse = 3\n[keys.service-accounts]\nuse = 2\n[keys.encryption]\nuse = 2\naccept = [1, 2]\n",
