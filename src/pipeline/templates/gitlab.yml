@@ -2,7 +2,8 @@
 # `fmp init --ci gitlab` wrote this file; docs/PULL_REQUESTS.md of FMP explains it. The project needs:
 #
 # - the variables FMP_URL and FMP_SHA256: where the Debian package of FMP can be downloaded, and its digest
-# - the masked variable GITLAB_TOKEN for the environments `fmp/*`: a token with the role Reporter and the scope `api`
+# - the masked variable GITLAB_TOKEN for the environments `fmp/*`: a token with the role Reporter and the scope `api`.
+#   These three must not be protected, or merge requests don't get them
 # - protected variables for the environment `fmp/clusters/@CLUSTER@`: FMP_SSH_KEY, FMP_KNOWN_HOSTS, and for encrypted
 #   manifests SOPS_AGE_KEY
 # - a pipeline schedule for the default branch, such as `17 3 * * *`
