@@ -152,7 +152,8 @@ impl System {
 fn configure(root: &Path, files: &[(&str, &str)], masked: &[&str]) -> Result<(), EnvironmentError> {
     for (path, content) in files {
         let path = root.join(path);
-        fs::write(&path, content).map_err(file("writing", &path))?;
+        let folder = path.parent().map_or(Ok(()), fs::create_dir_all);
+        folder.and_then(|()| fs::write(&path, content)).map_err(file("writing", &path))?;
     }
     let units = root.join("etc/systemd/system");
     let wanted = units.join("multi-user.target.wants/fmp-machine.service");

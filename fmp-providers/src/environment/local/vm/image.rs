@@ -72,7 +72,7 @@ pub(in super::super) async fn ensure(cache: &Path, vm: &VirtualMachine) -> Resul
     let system = System {
         packages: base::PACKAGES.iter().chain(kernel_packages).chain(PACKAGES).copied().collect(),
         masked: MASKED_UNITS.to_vec(),
-        files: own.iter().chain(base::FILES).copied().collect(),
+        files: own.iter().chain(base::FILES).copied().chain(uml.as_ref().map(|_| uml::CLOCK_SPEED)).collect(),
     };
     let mut key = system.key();
     if let Some(kernel) = uml.as_ref().map(|folder| folder.join(uml::KERNEL)) {

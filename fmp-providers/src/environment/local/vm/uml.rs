@@ -18,6 +18,14 @@ pub(super) const KERNEL: &str = "linux.uml";
 /// The folder of the kernel's modules, below the script's folder and below the root of a machine.
 pub(super) const MODULES: &str = "lib/modules";
 
+/// A drop-in that adds a clock speed to `/proc/cpuinfo`. This kernel reports none, and the kubelet does not start without one.
+pub(super) const CLOCK_SPEED: (&str, &str) = (
+    "etc/systemd/system/fmp-machine.service.d/clock-speed.conf",
+    "[Service]\n\
+     ExecStart=/bin/sh -c 'sed \"/^bogomips/i cpu MHz : 1000.0\" /proc/cpuinfo >/run/cpuinfo'\n\
+     ExecStart=/bin/mount --bind /run/cpuinfo /proc/cpuinfo\n",
+);
+
 /// Returns the folder with the kernel for a new machine, or `None` if the machine runs on QEMU.
 pub(super) fn folder_for(vm: &VirtualMachine) -> Option<PathBuf> {
     env::var_os("FMP_UML").filter(|folder| !folder.is_empty() && vm.disks.is_empty()).map(PathBuf::from)
