@@ -31,10 +31,7 @@ use fmp_core::{
     upgrade::{Hop, Route},
 };
 use fmp_exec::{Context, ExtraQuestions, Questions};
-use fmp_plan::{
-    Plan, Planner,
-    upgrade::{Goal, HopPlan},
-};
+use fmp_plan::{Plan, Planner, upgrade::HopPlan};
 use miette::miette;
 
 use crate::{

@@ -63,9 +63,9 @@ impl Comparison {
     /// A bundle lacks a program or an image that the cluster needs.
     pub fn forecast(&self) -> Result<Forecast<'_>> {
         let Self { head, base, commit } = self;
-        let (goal, questions, commit) = (head.goal()?, head.questions()?, &commit[..SHORT]);
+        let (planner, questions, commit) = (head.planner()?, head.questions()?, &commit[..SHORT]);
         let mut world = simulation::in_sync_with(base.as_ref(), head)?;
-        let (observed, plans) = simulation::run(&mut world, goal, &questions)?;
+        let (observed, plans) = simulation::run(&mut world, planner.goal(), &questions)?;
         let state = match base {
             Some(_) => format!("the cluster is healthy and in sync with commit {commit}"),
             None => format!("the cluster is new, since commit {commit} does not describe it"),

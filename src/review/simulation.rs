@@ -97,8 +97,8 @@ pub(super) fn run_in_copy(cluster: &Cluster, observed: &Observation) -> Option<V
     let case = Case::new(cluster.spec.clone(), Arc::new(cluster.lock.clone())).ok()?;
     let mut world = case.keeping(cluster.unread_files().ok()?.clone()).mirror(observed, Pace::Instant).ok()?;
     world.keep_contents();
-    let goal = cluster.goal().ok()?.with_checkout(cluster.checkout(observed));
-    Some(run(&mut world, goal, &cluster.questions().ok()?).ok()?.1)
+    let planner = cluster.planner().ok()?.with_checkout(cluster.checkout(observed));
+    Some(run(&mut world, planner.goal(), &cluster.questions().ok()?).ok()?.1)
 }
 
 /// Makes and carries out plans until no step is left. Returns the first observation, and the plans without a last one that is in sync.
