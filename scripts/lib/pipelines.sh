@@ -3,14 +3,13 @@
 # compares 1,000 plans against a revision with live plans. Needs micromamba and Python.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
+. scripts/lib/prerequisites.sh
+. scripts/lib/python.sh
 
 tools=${FMP_PIPELINE_TOOLS:-${store%/*}/pipeline-tools}
 [[ -x $tools/bin/glab ]] || micromamba create --yes --quiet --prefix "$tools" --channel conda-forge actionlint gh glab shellcheck
 # This package has a copy of GitLab's schema.
-[[ -x $tools/python/bin/check-jsonschema ]] || {
-    python3 -m venv "$tools/python"
-    "$tools/python/bin/pip" install --quiet check-jsonschema
-}
+need_python_packages check-jsonschema
 
 FMP_CLIENTS=$tools/bin cargo test --locked --test pull_requests pipelines::
 
@@ -23,7 +22,7 @@ trap 'rm --recursive --force "$folder"' EXIT
     "$fmp" init --environment ssh --ci github
     "$fmp" init --ci gitlab
     PATH=$tools/bin:$PATH actionlint -verbose
-    "$tools/python/bin/check-jsonschema" --builtin-schema gitlab-ci .gitlab-ci.yml .gitlab/*.yml
+    "$python/bin/check-jsonschema" --builtin-schema gitlab-ci .gitlab-ci.yml .gitlab/*.yml
 )
 
 FMP_EDITS=${FMP_EDITS:-1000} cargo test --locked --test pull_requests random_edits -- --nocapture

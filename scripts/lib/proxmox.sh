@@ -6,11 +6,11 @@
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 . scripts/lib/prerequisites.sh
-. scripts/lib/emulators.sh
+. scripts/lib/python.sh
 
-need_emulator 'fakepve[crypto]==0.5.0'
-need_programs ip:iproute2 unshare:util-linux
-export FMP_PYTHON=$emulators/bin/python
+need_python_packages 'fakepve[crypto]==0.5.0'
+need_programs ip:iproute2 openssl:openssl unshare:util-linux
+export FMP_PYTHON=$python/bin/python
 FMP_PVE_REPORT=$(realpath "$target")/proxmox-calls.tsv
 export FMP_PVE_REPORT
 : >"$FMP_PVE_REPORT"

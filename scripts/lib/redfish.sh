@@ -6,7 +6,8 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 . scripts/lib/prerequisites.sh
 . scripts/lib/bundle.sh
-. scripts/lib/emulators.sh
+. scripts/lib/python.sh
+. scripts/lib/bmc.sh
 
 cluster=fmp-redfish
 network=fmp-$cluster
@@ -65,7 +66,7 @@ uuid_of() {
 }
 
 power_of() {
-    inside bash -c '. scripts/lib/emulators.sh; ask_bmc "$@"' - "$folder" "$systems/$1" | sed -n 's/.*"PowerState": "\(.*\)".*/\1/p'
+    inside bash -c '. scripts/lib/bmc.sh; ask_bmc "$@"' - "$folder" "$systems/$1" | sed -n 's/.*"PowerState": "\(.*\)".*/\1/p'
 }
 
 clean_up() {

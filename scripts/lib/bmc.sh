@@ -1,17 +1,10 @@
 # shellcheck shell=bash disable=SC2154
-# Emulators of a BMC (sushy-tools) and of Proxmox (fakepve). Needs common.sh and prerequisites.sh.
+# The emulator of a BMC, sushy-tools. Needs common.sh, prerequisites.sh and python.sh.
 
-emulators=${store%/*}/emulators
-
-# need_emulator PACKAGE==VERSION…: installs Python packages into an environment of their own.
-need_emulator() {
-    need_programs python3:python3 openssl:openssl curl:curl
-    python3 -c 'import ensurepip' 2>/dev/null || install_packages python3-venv
-    [[ -x $emulators/bin/pip ]] || python3 -m venv "$emulators"
-    "$emulators/bin/pip" install --quiet --disable-pip-version-check "$@"
+need_bmc() {
+    need_programs openssl:openssl curl:curl
+    need_python_packages sushy-tools==2.2.0
 }
-
-need_bmc() { need_emulator sushy-tools==2.2.0; }
 
 # bmc_system NAME UUID STATE: prints a server for `start_bmc`.
 bmc_system() { echo "{'name': '$1', 'uuid': '$2', 'power_state': '$3', 'nics': [], 'external_notifier': False},"; }
@@ -24,7 +17,7 @@ start_bmc() {
     mkdir -p "$folder/state"
     openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=bmc -keyout "$folder/key.pem" -out "$folder/certificate.pem" 2>/dev/null
     openssl rand -hex 12 >"$folder/password"
-    "$emulators/bin/python" -c 'import bcrypt; print("fmp:" + bcrypt.hashpw(input().encode(), bcrypt.gensalt(4)).decode())' \
+    "$python/bin/python" -c 'import bcrypt; print("fmp:" + bcrypt.hashpw(input().encode(), bcrypt.gensalt(4)).decode())' \
         <"$folder/password" >"$folder/users"
     cat >"$folder/emulator.conf" <<END
 SUSHY_EMULATOR_LISTEN_IP = '127.0.0.1'
@@ -36,7 +29,7 @@ SUSHY_EMULATOR_STATE_DIR = '$folder/state'
 SUSHY_EMULATOR_FAKE_DRIVER = True
 SUSHY_EMULATOR_FAKE_SYSTEMS = [$systems]
 END
-    "$@" "$emulators/bin/sushy-emulator" --config "$folder/emulator.conf" >"$folder/log" 2>&1 &
+    "$@" "$python/bin/sushy-emulator" --config "$folder/emulator.conf" >"$folder/log" 2>&1 &
     # shellcheck disable=SC2034
     bmc=$!
     "$@" curl --silent --insecure --noproxy '*' --retry 60 --retry-delay 1 --retry-connrefused --output /dev/null \
