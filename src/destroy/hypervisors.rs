@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use fmp_core::{
     NodeName,
-    observed::{Fact, MachineDetail, Observation},
+    observed::{Fact, MachineDetail, MachineOrigin, Observation},
     spec::Spec,
 };
 use fmp_exec::Applied;
@@ -18,6 +18,7 @@ use crate::{Cluster, ErrorKind, Result};
 
 pub(super) async fn destroy(cluster: &Cluster, observed: &Observation) -> Result<()> {
     let spec = &cluster.spec;
+    check_addresses(spec, observed)?;
     let has_consent = |node: &&NodeName| spec.consents.contains(&Spec::word_that_deletes_machine(node));
     let is_own = |node: &&NodeName| observed.details.machine(node).is_some_and(MachineDetail::is_made_by_fmp);
     let nodes = || spec.everyone().map(|(node, _)| node);
@@ -54,6 +55,23 @@ pub(super) async fn destroy(cluster: &Cluster, observed: &Observation) -> Result
             consents.len(),
             consents.join(", ")
         ));
+    }
+    Ok(())
+}
+
+/// Refuses a file whose nodes have finished machines at other addresses. Hypervisors know a cluster only by its name, so a copy of
+/// `cluster.toml` with other addresses finds the machines of the original.
+fn check_addresses(spec: &Spec, observed: &Observation) -> Result<()> {
+    for (name, node) in spec.everyone() {
+        let finished = observed.details.machine(name).filter(|machine| machine.origin == MachineOrigin::Provisioned);
+        if let Some(own) = finished.and_then(|machine| machine.address).filter(|own| *own != node.address) {
+            let help = "correct the table, unless the machine belongs to another cluster with the same name";
+            let written = node.address;
+            return Err(ErrorKind::Refused.error(miette!(
+                help = help,
+                "the machine of {name} has the address {own}, and its table {written}: nothing was removed"
+            )));
+        }
     }
     Ok(())
 }
@@ -109,6 +127,9 @@ mod tests {
             };
             (is_done, world.change(has).await.unwrap())
         };
+        let copy = CLUSTER.replace("192.0.2.", "198.51.100.");
+        let copy = fmp_core::spec::parse("copy.toml", &copy, &fmp_core::profile::Profiles::shipped()).unwrap();
+        assert!(check_addresses(&copy, &cluster.observe(QuestionSet::Plan).await.unwrap()).is_err());
         world.change(|world| world.stop_hypervisor("kvm-2")).await.unwrap();
         assert_eq!(left().await, (false, [true; 3]));
         world.change(|world| world.start_hypervisor("kvm-2")).await.unwrap();

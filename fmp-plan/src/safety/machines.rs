@@ -114,6 +114,16 @@ fn own_machine<'a>(
         Some(Fact::Known(machine)) if machine.origin == MachineOrigin::Foreign => {
             Err(format!("FMP did not make the machine that has the name or id of {name}, so it leaves it alone"))
         }
+        // A copy of `cluster.toml` with other addresses finds the machines of the original.
+        Some(Fact::Known(MachineDetail { origin: MachineOrigin::Provisioned, address: Some(address), .. }))
+            if *address != node.address =>
+        {
+            Err(format!(
+                "the machine of {name} has the address {address}, and its table {}; correct the table, unless the machine \
+                 belongs to another cluster with the name {}",
+                node.address, spec.name
+            ))
+        }
         Some(Fact::Known(machine)) => Ok((node, machine)),
         Some(Fact::Absent) => Err(format!("{name} has no machine")),
         Some(Fact::Unknown(why)) => Err(format!("the state of {name} is unknown: {why}")),

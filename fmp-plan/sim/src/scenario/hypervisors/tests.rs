@@ -273,6 +273,19 @@ fn only_a_machine_that_has_left_is_deleted_and_only_with_its_consent() {
 }
 
 #[test]
+fn a_machine_at_another_address_is_neither_switched_off_nor_deleted() {
+    let (mut story, main) = (Story::settled("libvirt"), node("main-3"));
+    story.exchange_main("libvirt");
+    story.converge();
+    story.edit([agree("delete-machine main-3")]);
+    let mut seen = story.observe();
+    let Some(Fact::Known(machine)) = seen.details.machines.get_mut(&main) else { panic!("main-3 has no machine") };
+    machine.address = Some(std::net::Ipv4Addr::new(192, 0, 2, 13));
+    check_refused(safety::permit_deletion(&story.sim.case.spec, &seen, &main), "has the address 192.0.2.13");
+    check_refused(safety::permit_switch_off(&story.sim.case.spec, &seen, &main), "has the address 192.0.2.13");
+}
+
+#[test]
 fn the_plan_and_the_doctor_name_a_hypervisor_with_a_quorum_and_the_doctor_other_sizes() {
     let mut story = Story::settled("libvirt");
     let found = |story: &Story| {
