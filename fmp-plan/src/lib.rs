@@ -76,6 +76,8 @@ use std::collections::BTreeMap;
 pub use action::{Action, ActionKind};
 #[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub use basis::{Changed, changed};
+#[doc(hidden)]
+pub use diff::check_place_of_machine;
 use fmp_core::{
     Digest, NodeName,
     graph::{Desired, Handle},

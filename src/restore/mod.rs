@@ -159,6 +159,9 @@ async fn examine(Opened { cluster, backup, version }: &Opened<'_>) -> Result<Res
         }
     }
     let mut obstacles = obstacles::find(&cluster.spec, &observed, &backup.description, &origins);
+    if observed.etcd.known().is_none() {
+        obstacles.extend(obstacles::of_new_machines(&cluster.spec, &observed));
+    }
     // Advice to reinstall hosts must not reach a person whose cluster is alive, or who has taken the wrong backup.
     let version = version.filter(|_| obstacles.is_empty());
     obstacles.extend(

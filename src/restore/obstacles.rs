@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use fmp_core::{
     NodeName,
     backup::{Backup, SNAPSHOT},
-    observed::{Fact, LedgerEntry, Observed},
+    observed::{Fact, LedgerEntry, Observation, Observed},
     role::paths::key,
     spec::{Role, Spec},
 };
@@ -62,6 +62,18 @@ pub(super) fn find(
                 node.address
             )),
             Some(Fact::Absent | Fact::Unknown(_)) | None => {}
+        }
+    }
+    found
+}
+
+/// Returns why the missing machine of a main can't be provisioned now. The main may still have one, with data of etcd, at a place
+/// where FMP no longer looks.
+pub(super) fn of_new_machines(spec: &Spec, observed: &Observation) -> Vec<String> {
+    let mut found = Vec::new();
+    for (main, node) in spec.mains().filter(|(main, _)| matches!(observed.hosts.get(*main), Some(Fact::Absent))) {
+        if let Err(until) = fmp_plan::check_place_of_machine(spec, observed, &observed.details, main, node) {
+            found.push(format!("the machine of {main} waits until {until}"));
         }
     }
     found
@@ -180,6 +192,19 @@ mod tests {
         machines.insert("main-4".parse().unwrap(), machine);
         let found = find(&spec(), &observed, &backup(), &BTreeMap::new());
         says(&found, &["main-4 may run a member of etcd", "main-1 has", "main-2 has"]);
+    }
+
+    #[test]
+    fn a_main_whose_earlier_place_is_unknown_gets_a_machine_only_with_the_consent() {
+        let mut observed = Observation::from(without_etcd());
+        observed.observed.api = Fact::Unknown("no answer".to_owned());
+        observed.observed.hosts.insert("main-3".parse().unwrap(), Fact::Absent);
+        let found = |consents: &str| {
+            let text = format!("{consents}\n{}", include_str!("../../fixtures/scenarios/hypervisors/three.toml"));
+            of_new_machines(&spec::parse("cluster.toml", &text, &Profiles::shipped()).unwrap(), &observed)
+        };
+        says(&found(""), &["the machine of main-3 waits until the API says where its machine was"]);
+        says(&found("consent = ['destroyed main-3']"), &[]);
     }
 
     #[test]

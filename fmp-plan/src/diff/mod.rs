@@ -49,6 +49,7 @@ pub(crate) use node_object::release_waiting_nodes;
 use objects::known_api;
 pub(crate) use objects::{Records, pending_manifest};
 pub(crate) use package::Installing;
+pub use provisioning::check_place_of_machine;
 pub(crate) use provisioning::notes_about_machines;
 pub(crate) use share::SHARE_ID;
 pub(crate) use system::updates_and_reboots;

@@ -24,13 +24,26 @@ use crate::{
 /// # Errors
 /// Returns the condition to wait for.
 pub(super) fn check_place(sides: Sides<'_>, name: &NodeName, node: &Node) -> Result<Option<String>, String> {
-    let (Some(hypervisors), Some(wanted)) = (&sides.spec.hypervisors, &node.vm) else { return Ok(None) };
-    let details = &sides.release.machines;
+    check_place_of_machine(sides.spec, sides.observed, &sides.release.machines, name, node)
+}
+
+/// Checks the place of a node's machine as the planner does, for a caller that provisions the machine without a plan.
+///
+/// # Errors
+/// Returns the condition to wait for.
+pub fn check_place_of_machine(
+    spec: &Spec,
+    observed: &Observed,
+    details: &Details,
+    name: &NodeName,
+    node: &Node,
+) -> Result<Option<String>, String> {
+    let (Some(hypervisors), Some(wanted)) = (&spec.hypervisors, &node.vm) else { return Ok(None) };
     if let Some(machine) = details.machine(name).filter(|machine| machine.is_made_by_fmp()) {
-        let stays = sides.spec.nodes.contains_key(name);
+        let stays = spec.nodes.contains_key(name);
         return difference(name, node, machine).filter(|_| stays).map_or(Ok(None), Err);
     }
-    let until = match &sides.observed.api {
+    let until = match &observed.api {
         Fact::Known(api) => {
             let label = api.nodes.get(name.as_str()).and_then(|object| object.labels.get(PLACE_LABEL));
             let is_seen = |label: &str| hypervisors.looks_at(label, node) && details.silent_hypervisors.is_empty();
@@ -38,7 +51,9 @@ pub(super) fn check_place(sides: Sides<'_>, name: &NodeName, node: &Node) -> Res
             let place = if wanted.place.id.is_some() { "with the id" } else { "on" };
             earlier.map(|earlier| format!("its machine {place} {earlier} is found: write that place back"))
         }
-        Fact::Unknown(why) if matches!(sides.observed.hosts.get(name), Some(Fact::Absent)) && may_have_lived(sides) => {
+        Fact::Unknown(why)
+            if matches!(observed.hosts.get(name), Some(Fact::Absent)) && may_have_lived(spec, observed) =>
+        {
             Some(format!("the API says where its machine was: {why}; bring the API back"))
         }
         Fact::Absent | Fact::Unknown(_) => None,
@@ -46,14 +61,15 @@ pub(super) fn check_place(sides: Sides<'_>, name: &NodeName, node: &Node) -> Res
     let consent = Spec::word_that_destroyed(name);
     match until {
         None => Ok(None),
-        Some(_) if sides.spec.is_destroyed(name) => Ok(Some(consent)),
+        Some(_) if spec.is_destroyed(name) => Ok(Some(consent)),
         Some(until) => Err(format!("{until}, or, if that machine is gone for good, write `consent = [\"{consent}\"]`")),
     }
 }
 
 /// Whether the cluster may have had an API, and so Nodes with labels.
-fn may_have_lived(sides: Sides<'_>) -> bool {
-    sides.silent_nodes().next().is_some() || safety::signs_of_life(sides.spec, sides.observed).next().is_some()
+fn may_have_lived(spec: &Spec, observed: &Observed) -> bool {
+    let is_silent = |name: &NodeName| matches!(observed.hosts.get(name), Some(Fact::Unknown(_)) | None);
+    spec.nodes.keys().any(is_silent) || safety::signs_of_life(spec, observed).next().is_some()
 }
 
 /// Returns a condition to wait for if a machine that FMP made can't become the one that its table describes.
