@@ -77,7 +77,8 @@ fn difference(name: &NodeName, node: &Node, machine: &MachineDetail) -> Option<S
     let is_unfinished = machine.origin == MachineOrigin::Unfinished;
     let way_out =
         if is_unfinished { format!("run `fmp machines delete {name}`") } else { "retire the node".to_owned() };
-    if let Some(address) = machine.address.filter(|address| *address != node.address) {
+    // An unfinished machine gets a corrected address with a new seed. The environment refuses that after FMP has logged in.
+    if let Some(address) = machine.address.filter(|address| *address != node.address && !is_unfinished) {
         return Some(format!("its table has the address of its machine: write {address} back, or {way_out}"));
     }
     let (place, wanted) = (machine.place.as_ref()?, &node.vm.as_ref()?.place);

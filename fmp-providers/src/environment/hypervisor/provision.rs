@@ -45,7 +45,9 @@ impl Provisioning<'_> {
         if let Some(made) = &made {
             let Description { address, stage, .. } = &made.description;
             if *address != request.address && !matches!(stage, Stage::Created | Stage::Seeded { .. }) {
-                return Err(refusal(format!("the machine of {node} has the address {address}, which can't change")));
+                return Err(refusal(format!(
+                    "the machine of {node} has the address {address}, which can't change; write it back, or delete the machine"
+                )));
             }
             match stage {
                 Stage::Ready { .. } => return Ok(Applied::AlreadyDone),

@@ -140,6 +140,19 @@ fn a_provisioning_continues_after_each_stage() {
 }
 
 #[test]
+fn an_unfinished_machine_gets_a_corrected_address() {
+    let mut story = Story::bare("libvirt");
+    story.sim.world.interrupt_provisioning(&node("work-01"), 2);
+    story.sim.begin_in(0);
+    story.sim.run_out();
+    story.sim.ended();
+    story.edit([set("nodes.work-01", "address", "'198.18.1.9'")]);
+    story.converge();
+    let address = story.observe().details.machine(&node("work-01")).and_then(|machine| machine.address);
+    assert_eq!(address, Some(std::net::Ipv4Addr::new(198, 18, 1, 9)));
+}
+
+#[test]
 fn a_lost_main_is_replaced_only_when_every_hypervisor_denies_having_it() {
     let mut story = Story::settled("libvirt");
     story.happen(|world| world.destroy_machine(&node("main-3")));

@@ -41,6 +41,7 @@ impl World {
             self.record_event(WorldEvent::Twin { node: node.clone() });
             return Err(never(FailureKind::Other(format!("another machine has the address {}", request.address))));
         }
+        vm.detail.address = Some(request.address);
         let interruption = self.fleet.interruptions.remove(node);
         while vm.stages < interruption.unwrap_or(Self::PROVISIONING_STAGES) && self.begin_change() {
             vm.stages += 1;
