@@ -69,7 +69,9 @@ fn slot((name, host, id): Place) -> Slot {
 }
 
 pub(crate) async fn listed(proxmox: &Proxmox, place: Place) -> Option<Vm> {
-    proxmox.list(&[slot(place)]).await.machines.pop()
+    let slot = slot(place);
+    let listing = proxmox.list(std::slice::from_ref(&slot)).await;
+    listing.machines.into_iter().find(|vm| vm.id == slot.id || vm.name == slot.name)
 }
 
 pub(crate) async fn absence(proxmox: &Proxmox, place: Place) -> Result<Absence, HypervisorError> {

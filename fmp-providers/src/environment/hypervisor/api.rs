@@ -88,6 +88,8 @@ pub trait Hypervisor: Send + Sync + fmt::Debug {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Slot {
+    /// How the names of all machines of the cluster begin: `CLUSTER-`.
+    pub prefix: String,
     /// The name of the machine: `CLUSTER-NODE`.
     pub name: String,
     /// The hypervisor on which the machine is created.
@@ -99,7 +101,7 @@ pub struct Slot {
 impl Slot {
     /// Returns the slot for a node of `cluster`.
     pub fn new(cluster: &str, node: &NodeName, host: &str, id: Option<u32>) -> Self {
-        Self { name: format!("{cluster}-{node}"), host: host.to_owned(), id }
+        Self { prefix: format!("{cluster}-"), name: format!("{cluster}-{node}"), host: host.to_owned(), id }
     }
 }
 

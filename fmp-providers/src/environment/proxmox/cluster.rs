@@ -48,9 +48,10 @@ impl Guest {
         self.kind == "qemu"
     }
 
-    /// Whether this may be the machine of a slot, also if `cluster.toml` has another id for it by now.
+    /// Whether this may be a machine of the slot's cluster, also if `cluster.toml` has another id for it by now, or no table.
     pub(super) fn may_belong_to(&self, slot: &Slot) -> bool {
-        self.is_machine() && (slot.id == Some(self.vmid) || self.name.as_ref().is_none_or(|name| *name == slot.name))
+        self.is_machine()
+            && (slot.id == Some(self.vmid) || self.name.as_ref().is_none_or(|name| name.starts_with(&slot.prefix)))
     }
 }
 
@@ -187,4 +188,18 @@ pub(super) async fn config_of(calls: &Calls<'_>, host: &str, id: &str) -> Result
 
 pub(super) async fn state_of(calls: &Calls<'_>, host: &str, id: &str) -> Result<State, HypervisorError> {
     calls.get(&["nodes", host, "qemu", id, "status", "current"], &[]).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_machine_whose_table_was_removed_is_still_read() {
+        let slot = Slot::new("lab", &"main-1".parse().unwrap(), "pve1", Some(211));
+        for (vmid, name, is_read) in [(211, "renamed", true), (213, "lab-main-3", true), (300, "laboratory", false)] {
+            let guest = Guest { vmid, node: "pve1".to_owned(), kind: "qemu".to_owned(), name: Some(name.to_owned()) };
+            assert_eq!(guest.may_belong_to(&slot), is_read, "{name}");
+        }
+    }
 }

@@ -158,7 +158,7 @@ impl Hypervisor for Proxmox {
     }
 
     async fn create(&self, new: &NewVm<'_>) -> Result<(), HypervisorError> {
-        let Slot { name, host, id } = new.slot;
+        let Slot { name, host, id, .. } = new.slot;
         let mut parameters = config::creation(new, &storage::image_volume(&self.uploads, new.image));
         parameters.push(("vmid", id.unwrap_or_default().to_string()));
         parameters.extend(self.pool.clone().map(|pool| ("pool", pool)));
