@@ -26,6 +26,8 @@ use crate::transport::{LocalShell, SshClient, Transport};
 #[derive(Debug)]
 pub struct Libvirt {
     hosts: BTreeMap<String, Host>,
+    /// Hypervisors may share the folder of their pools. One of them would delete the image that another is still uploading.
+    storing_image: Mutex<()>,
 }
 
 #[derive(Debug)]
@@ -55,7 +57,7 @@ impl Libvirt {
             };
             (name.clone(), Host { virsh, changing: Mutex::default() })
         };
-        Self { hosts: settings.hosts.iter().map(host).collect() }
+        Self { hosts: settings.hosts.iter().map(host).collect(), storing_image: Mutex::default() }
     }
 
     fn host(&self, name: &str) -> Result<&Host, HypervisorError> {
@@ -104,6 +106,7 @@ impl Hypervisor for Libvirt {
     }
 
     async fn store_image(&self, host: &str, image: &Image) -> Result<(), HypervisorError> {
+        let _turn = self.storing_image.lock().await;
         let (virsh, _changing) = self.change(host).await?;
         virsh.store_image(image).await
     }

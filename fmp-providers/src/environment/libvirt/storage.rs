@@ -39,6 +39,10 @@ impl Virsh {
             let digest = self.digest(&["vol-download", "--pool", pool, &name, "/dev/stdout"]).await?;
             Ok::<_, HypervisorError>(digest == image.sha256().hex())
         };
+        // libvirt lists a file that another hypervisor has put into a shared folder only after it has read the pool again.
+        if !self.files().await?.contains(&name) {
+            self.run(COPY, &["pool-refresh", pool]).await?;
+        }
         let exists = self.files().await?.contains(&name);
         if !exists || !is_complete().await? {
             let ImageFile { file, bytes } = image.open().await?;

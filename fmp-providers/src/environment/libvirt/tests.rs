@@ -59,11 +59,31 @@ async fn a_full_pool_and_a_stopped_daemon_are_recognised() {
 }
 
 #[tokio::test]
+async fn an_image_that_another_hypervisor_has_put_into_a_shared_pool_is_used() {
+    let image = Image::new("missing.qcow2".into(), fmp_core::Digest::of("image"));
+    let (name, connect) = (image.file_name(), ["--quiet", "--connect", "qemu:///system"]);
+    let list = [&connect[..], &["vol-list", "--pool", "default"]].concat();
+    let download = ["vol-download", "--pool", "default", name.as_str(), "/dev/stdout"];
+    let digest = [&["-c", r#""$@" | sha256sum"#, "fmp", "virsh"][..], &connect[..], &download[..]].concat();
+    let describe = [&connect[..], &["vol-dumpxml", "--pool", "default", name.as_str()]].concat();
+    let host = Transcript::new()
+        .answers("virsh", &list, "")
+        .answers("virsh", &[&connect[..], &["pool-refresh", "default"]].concat(), "")
+        .answers("virsh", &list, &name)
+        .answers("sh", &digest, &image.sha256().hex())
+        .answers("virsh", &describe, &String::from_utf8(recorded("volume")).unwrap());
+    let virsh = Virsh { transport: Arc::new(host), ..virsh(&[]) };
+    assert_eq!(virsh.store_image(&image).await, Ok(()));
+}
+
+#[tokio::test]
 async fn absence_needs_the_answer_of_the_own_hypervisor() {
     let hosts =
         ["kvm-1", "kvm-2"].map(|name| (name.to_owned(), Host { virsh: virsh(&[]), changing: Mutex::default() }));
-    let (libvirt, slot) =
-        (Libvirt { hosts: hosts.into() }, Slot::new("test", &"main-1".parse().unwrap(), "kvm-1", None));
+    let (libvirt, slot) = (
+        Libvirt { hosts: hosts.into(), storing_image: Mutex::default() },
+        Slot::new("test", &"main-1".parse().unwrap(), "kvm-1", None),
+    );
     let silence = HypervisorError::Silent { host: String::new(), why: String::new() };
     let without = |host: &str| Listing { silent: [(host.to_owned(), silence.clone())].into(), ..Listing::default() };
     assert_eq!(libvirt.prove_absence(&slot, &Listing::default()).await, Ok(Absence::Everywhere));
