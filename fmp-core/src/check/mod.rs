@@ -195,8 +195,9 @@ pub fn all(spec: &Spec, observed: &Observed) -> Vec<Finding> {
                 hosts.insert(name, &seen.facts);
             }
             Some(Fact::Unknown(why)) => findings.push(unreachable_host_finding(name, why)),
-            // The environment creates this host later, or FMP did not ask it.
-            Some(Fact::Absent) | None => {}
+            Some(Fact::Absent) => findings.extend(size::of_new_machine(spec, name)),
+            // FMP did not ask this host.
+            None => {}
         }
     }
     findings.extend(cluster(spec, &hosts));

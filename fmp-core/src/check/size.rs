@@ -6,12 +6,13 @@
 use std::fmt;
 
 use super::{
-    CheckedHost,
+    CheckedHost, finding,
     root::{Growth, growth},
 };
 use crate::{
-    Finding, pod_room,
-    profile::{DISK_GB, KernelIs},
+    Finding, NodeName, Severity, pod_room,
+    profile::{DISK_GB, KernelIs, Profile},
+    spec::{Node, Spec},
     tree::Tree,
 };
 
@@ -21,6 +22,9 @@ const MEMORY_GB: u64 = 1 << 30;
 /// The beginnings of names of block devices that are no disks: memory, optical drives, and layers on top of other
 /// disks.
 const NON_DISK_PREFIXES: &[&str] = &["dm-", "fd", "loop", "md", "nbd", "ram", "sr", "zram"];
+
+/// The fix for a kubelet that reserves too much.
+const LOWER_RESERVES: &str = "lower `systemReserved` and `kubeReserved` in cluster.toml, or give the machine more";
 
 pub(super) fn cpu(host: &CheckedHost<'_>) -> Vec<Finding> {
     let (found, wanted) = (host.facts.cpus, host.size.cpus);
@@ -47,30 +51,53 @@ pub(super) fn memory(host: &CheckedHost<'_>) -> Vec<Finding> {
 /// (`validateNodeAllocatable` in its
 /// [source](https://github.com/kubernetes/kubernetes/blob/v1.29.15/pkg/kubelet/cm/node_container_manager_linux.go)).
 pub(super) fn reserved(host: &CheckedHost<'_>) -> Vec<Finding> {
+    let excess = excess_of_reserves(host.profile, host.node, host.facts.cpus, host.facts.memory_bytes);
+    excess.map(|message| host.error(message, LOWER_RESERVES)).unwrap_or_default()
+}
+
+/// Checks the processors and the memory of a machine that a hypervisor has yet to provision. FMP can't resize it afterwards.
+pub(super) fn of_new_machine(spec: &Spec, name: &NodeName) -> Vec<Finding> {
+    let Some(node) = spec.nodes.get(name) else { return Vec::new() };
+    let Some(vm) = &node.vm else { return Vec::new() };
+    let (profile, sizes) = (spec.profile_of(node), vm.sizes);
+    let least = profile.size(spec.machines, node.role);
+    let mut findings = Vec::new();
+    for (check, key, written, wanted) in
+        [("cpu", "cpus", sizes.cpus, least.cpus), ("memory", "memory-gb", sizes.memory_gb, least.memory_gb)]
+    {
+        if written < wanted {
+            let message =
+                format!("`{key}` of its machine is {written}, but profile {} requires {wanted}", profile.name);
+            findings.push(finding(name, check, Severity::Error, message, format!("write `vm.{key} = {wanted}`")));
+        }
+    }
+    let excess = excess_of_reserves(profile, node, sizes.cpus, sizes.memory_bytes());
+    if let Some(message) = excess.filter(|_| node.role.is_of_kubernetes()) {
+        findings.push(finding(name, "reserved", Severity::Error, message, LOWER_RESERVES.to_owned()));
+    }
+    findings
+}
+
+/// Returns a message if the kubelet of `node` reserves all processors or all memory of a machine with these sizes.
+fn excess_of_reserves(profile: &Profile, node: &Node, cpus: u32, memory_bytes: u64) -> Option<String> {
     /// The number of bytes in one MiB of memory.
     const MEMORY_MB: u64 = 1 << 20;
-    let config = reserves_of_kubelet(host);
+    let config = reserves_of_kubelet(profile, node);
     let reserved_mb = pod_room::reserved(&config, "memory") / f64::from(1 << 20);
-    let memory_mb = u32::try_from(host.facts.memory_bytes / MEMORY_MB).unwrap_or(u32::MAX);
-    let too_much = [
-        ("processors", pod_room::reserved(&config, "cpu"), host.facts.cpus),
-        ("MiB of memory", reserved_mb, memory_mb),
-    ];
+    let memory_mb = u32::try_from(memory_bytes / MEMORY_MB).unwrap_or(u32::MAX);
+    let too_much =
+        [("processors", pod_room::reserved(&config, "cpu"), cpus), ("MiB of memory", reserved_mb, memory_mb)];
     let too_much = too_much.into_iter().filter(|(_, reserved, found)| *reserved >= f64::from(*found));
     let texts = too_much.map(|(what, reserved, found)| format!("{reserved} of {found} {what}"));
     let text = texts.collect::<Vec<_>>().join(" and ");
-    if text.is_empty() {
-        return Vec::new();
-    }
-    let fix = "lower `systemReserved` and `kubeReserved` in cluster.toml, or give the machine more";
-    host.error(format!("the kubelet reserves {text}, so nothing is left for pods"), fix)
+    (!text.is_empty()).then(|| format!("the kubelet reserves {text}, so nothing is left for pods"))
 }
 
 /// The kubelet's configuration with the reserved resources. If the user sets no `systemReserved`, the profile's value applies.
-fn reserves_of_kubelet(host: &CheckedHost<'_>) -> Tree {
-    let mut fields = host.node.kubelet.clone();
+fn reserves_of_kubelet(profile: &Profile, node: &Node) -> Tree {
+    let mut fields = node.kubelet.clone();
     fields.entry("systemReserved".to_owned()).or_insert_with(|| {
-        let reserved = host.profile.settings.reserved(host.node.role);
+        let reserved = profile.settings.reserved(node.role);
         let (cpu, memory) = (format!("{}m", reserved.cpu_milli), format!("{}Mi", reserved.memory_mb));
         Tree::Map([("cpu".to_owned(), Tree::Text(cpu)), ("memory".to_owned(), Tree::Text(memory))].into())
     });

@@ -1,6 +1,9 @@
 //! Tests of files with hypervisors and BMCs.
 
+use std::collections::BTreeMap;
+
 use crate::{
+    observed::{Fact, Observed},
     profile::Profiles,
     resource::{MachineSizes, PLACE_LABEL},
     spec::{Environment, Problems, Spec, parse},
@@ -42,6 +45,27 @@ fn a_machine_gets_the_sizes_of_the_profile_and_a_data_disk_its_name() {
     );
     assert_eq!(work.disks, ["/dev/disk/by-id/virtio-fmp-data".to_owned()].into());
     assert_eq!(work.labels[PLACE_LABEL], "kvm-2");
+}
+
+#[test]
+fn a_machine_that_would_be_too_small_is_found_before_it_exists() {
+    let found = |main: &str| -> Vec<String> {
+        let spec = read(&file(LIBVIRT, main, "vm.host = 'kvm-1'")).unwrap();
+        let hosts = spec.nodes.keys().map(|name| (name.clone(), Fact::Absent)).collect();
+        let observed = Observed {
+            now: 0,
+            machines: Fact::Absent,
+            hosts,
+            other_keys: BTreeMap::new(),
+            etcd: Fact::Absent,
+            api: Fact::Absent,
+        };
+        let findings = crate::check::all(&spec, &observed).into_iter();
+        findings.filter(|finding| finding.subject == "main-1").map(|finding| finding.check).collect()
+    };
+    assert_eq!(found("vm.host = 'kvm-1'"), [""; 0]);
+    assert_eq!(found("vm = { host = 'kvm-1', cpus = 1, memory-gb = 1 }"), ["cpu", "memory", "reserved"]);
+    assert_eq!(found("vm.host = 'kvm-1'\n[kubelet]\nsystemReserved = { memory = '2Gi' }"), ["reserved"]);
 }
 
 #[test]
