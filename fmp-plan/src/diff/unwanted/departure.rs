@@ -107,9 +107,16 @@ impl<'a> Departure<'a> {
             return None;
         }
         match release.machines.machine(self.name) {
-            Some(machine) => (machine.may_restart && (has_node || has_member)).then_some(
-                "its hypervisor could start it at any moment; `fmp machines off` or the consent `destroyed` leaves it off",
-            ),
+            Some(machine) => {
+                // Only Proxmox numbers its machines. Its manager of high availability keeps a machine that FMP has switched off.
+                let why = if machine.place.as_ref().is_some_and(|place| place.id.is_some()) {
+                    "Proxmox could start it at any moment; the consent `destroyed` leaves it off, and without high availability \
+                     so does `fmp machines off`"
+                } else {
+                    "its hypervisor could start it at any moment; `fmp machines off` or the consent `destroyed` leaves it off"
+                };
+                (machine.may_restart && (has_node || has_member)).then_some(why)
+            }
             None => has_member
                 .then_some("its member of etcd has to learn that it leaves; the consent `destroyed` leaves it off"),
         }

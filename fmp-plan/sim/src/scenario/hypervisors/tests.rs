@@ -255,6 +255,18 @@ fn a_machine_that_may_restart_leaves_only_after_it_was_switched_off() {
 }
 
 #[test]
+fn a_machine_under_high_availability_leaves_while_it_is_off_only_with_the_consent() {
+    let (mut story, main) = (Story::settled("proxmox"), node("main-3"));
+    story.exchange_main("proxmox");
+    // The machine is off and may restart, as it is under high availability after `fmp machines off`.
+    story.happen(|world| world.power_off(&main));
+    assert!(story.has_step("main-3/retire/on") && !story.has_step("main-3/retire/member"));
+    assert!(format!("{:?}", story.plan()).contains("without high availability"));
+    story.edit([agree("destroyed main-3")]);
+    assert!(story.has_step("main-3/retire/member") && !story.has_step("main-3/retire/on"));
+}
+
+#[test]
 fn a_machine_is_switched_off_only_if_the_cluster_can_spare_it() {
     let mut story = Story::settled("libvirt");
     let permit = |story: &Story, name| safety::permit_switch_off(&story.sim.case.spec, &story.observe(), &node(name));
