@@ -32,12 +32,8 @@ fn write_cluster_file(files: &Files, args: &InitArgs) -> miette::Result<Exit> {
         Kind::Local => fmp::init(files, Environment::Local, purpose)?,
         Kind::Ssh => fmp::init(files, Environment::Ssh, purpose)?,
         Kind::Sim => fmp::init(files, Environment::Sim, purpose)?,
-        Kind::Libvirt | Kind::Proxmox if args.platform => {
-            let help = "run `fmp init --platform`, then add the tables from docs/MACHINES.md";
-            return Err(miette::miette!(help = help, "`--platform` writes no file for hypervisors"));
-        }
-        Kind::Libvirt => on_hypervisors(files, HypervisorKind::Libvirt)?,
-        Kind::Proxmox => on_hypervisors(files, HypervisorKind::Proxmox)?,
+        Kind::Libvirt => on_hypervisors(files, HypervisorKind::Libvirt, purpose)?,
+        Kind::Proxmox => on_hypervisors(files, HypervisorKind::Proxmox, purpose)?,
     };
     let file = files.file.display();
     let next = if args.platform {

@@ -63,6 +63,12 @@ pub(super) fn text(for_ssh: &str, kind: HypervisorKind) -> String {
     format!("{}\n", text.trim_end())
 }
 
+/// Adapts a file with the stages of the platform. Its vendor does not allow Debian, and the file has a table `[packages]` already.
+pub(super) fn for_platform(text: &str) -> String {
+    let packages = "# FMP can install the packages that the nodes lack, such as haproxy.\n#[packages]\n#source = \"repository\"\n\n";
+    text.replace("debian-13-genericcloud-amd64.qcow2", "ubuntu-24.04-server-cloudimg-amd64.img").replace(packages, "")
+}
+
 #[cfg(test)]
 mod tests {
     use fmp_core::{profile::Profiles, spec};
@@ -78,6 +84,20 @@ mod tests {
             let mut hosts: Vec<_> = spec.mains().map(|(_, main)| &main.vm.as_ref().unwrap().place.host).collect();
             hosts.dedup();
             assert_eq!((hosts.len(), spec.nodes.len()), (3, 7), "{text}");
+        }
+    }
+
+    #[test]
+    fn the_platform_gets_machines_with_its_sizes_and_a_system_that_it_allows() {
+        for kind in [HypervisorKind::Libvirt, HypervisorKind::Proxmox] {
+            let folder = tempfile::tempdir().unwrap();
+            let files = crate::Files::from(folder.path().join("cluster.toml"));
+            crate::init::on_hypervisors(&files, kind, Purpose::Platform).unwrap();
+            let text = std::fs::read_to_string(&files.file).unwrap();
+            let spec = spec::parse("cluster.toml", &text, &Profiles::shipped()).unwrap();
+            let disk_gb = spec.nodes["work-1"].vm.as_ref().unwrap().sizes.disk_gb;
+            assert_eq!((spec.system_of_new_machines(), disk_gb), (Some("ubuntu-24.04"), 350), "{text}");
+            assert_eq!(text.matches("[packages]").count(), 1, "{text}");
         }
     }
 }

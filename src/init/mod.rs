@@ -68,12 +68,12 @@ pub fn init(files: &Files, environment: Environment, purpose: Purpose) -> Result
     write_files(files, environment, None, purpose)
 }
 
-/// Like [`init`], for a cluster without the platform whose machines FMP creates on three hypervisors.
+/// Like [`init`], for a cluster whose machines FMP creates on three hypervisors.
 ///
 /// # Errors
 /// `cluster.toml` exists already, or a file can't be written.
-pub fn on_hypervisors(files: &Files, kind: HypervisorKind) -> Result<Schema> {
-    write_files(files, Environment::Ssh, Some(kind), Purpose::General)
+pub fn on_hypervisors(files: &Files, kind: HypervisorKind, purpose: Purpose) -> Result<Schema> {
+    write_files(files, Environment::Ssh, Some(kind), purpose)
 }
 
 fn write_files(
@@ -98,6 +98,9 @@ fn write_files(
         let installation =
             fmp_providers::pki::random_uuid().into_diagnostic().wrap_err("no random identifier can be made")?;
         text = platform::text(&text, environment, archive, &installation);
+        if hypervisors.is_some() {
+            text = hypervisors::for_platform(&text);
+        }
     }
     let mut file = match OpenOptions::new().write(true).create_new(true).open(path) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {
