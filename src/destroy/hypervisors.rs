@@ -19,6 +19,7 @@ use crate::{Cluster, ErrorKind, Result};
 pub(super) async fn destroy(cluster: &Cluster, observed: &Observation) -> Result<()> {
     let spec = &cluster.spec;
     check_addresses(spec, observed)?;
+    check_consents(spec, observed)?;
     let has_consent = |node: &&NodeName| spec.consents.contains(&Spec::word_that_deletes_machine(node));
     let is_own = |node: &&NodeName| observed.details.machine(node).is_some_and(MachineDetail::is_made_by_fmp);
     let nodes = || spec.everyone().map(|(node, _)| node);
@@ -71,6 +72,30 @@ fn check_addresses(spec: &Spec, observed: &Observation) -> Result<()> {
                 help = help,
                 "the machine of {name} has the address {own}, and its table {written}: nothing was removed"
             )));
+        }
+    }
+    Ok(())
+}
+
+/// Refuses to begin if a machine that a consent names may exist, and FMP can't delete it.
+fn check_consents(spec: &Spec, observed: &Observation) -> Result<()> {
+    let details = &observed.details;
+    for name in spec.consents.iter().filter_map(|consent| consent.strip_prefix("delete-machine ")) {
+        let doubt = match details.machines.get(name) {
+            // Without a table there is no address that tells the machine from one of another cluster with the same name.
+            Some(Fact::Known(machine)) if machine.is_made_by_fmp() && !spec.has_table(name) => {
+                let help = format!("write a table [retired.{name}] with the machine's address, or remove the consent");
+                let error = miette!(help = help, "the machine of {name} has no table: nothing was removed");
+                return Err(ErrorKind::Refused.error(error));
+            }
+            Some(Fact::Known(_)) => None,
+            Some(Fact::Unknown(why)) => Some(why),
+            Some(Fact::Absent) | None => details.silent_hypervisors.values().next(),
+        };
+        if let Some(why) = doubt {
+            let help = "repair the access to the hypervisor, or remove the consent; then run `fmp destroy` again";
+            let error = miette!(help = help, "the machine of {name} is unknown, so nothing was removed: {why}");
+            return Err(ErrorKind::Host.error(error));
         }
     }
     Ok(())
@@ -130,6 +155,13 @@ mod tests {
         let copy = CLUSTER.replace("192.0.2.", "198.51.100.");
         let copy = fmp_core::spec::parse("copy.toml", &copy, &fmp_core::profile::Profiles::shipped()).unwrap();
         assert!(check_addresses(&copy, &cluster.observe(QuestionSet::Plan).await.unwrap()).is_err());
+        // With a `host-key`, the host answers although its hypervisor does not.
+        let mut observed = cluster.observe(QuestionSet::Plan).await.unwrap();
+        observed.details.machines.insert("main-2".parse().unwrap(), Fact::Unknown("kvm-2 is silent".to_owned()));
+        assert!(destroy(&cluster, &observed).await.is_err());
+        let renamed = format!("{consents}\n{}", CLUSTER.replace("nodes.main-1", "nodes.main-4"));
+        let renamed = fmp_core::spec::parse("renamed.toml", &renamed, &fmp_core::profile::Profiles::shipped()).unwrap();
+        assert!(check_consents(&renamed, &cluster.observe(QuestionSet::Plan).await.unwrap()).is_err());
         world.change(|world| world.stop_hypervisor("kvm-2")).await.unwrap();
         assert_eq!(left().await, (false, [true; 3]));
         world.change(|world| world.start_hypervisor("kvm-2")).await.unwrap();
