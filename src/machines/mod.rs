@@ -13,7 +13,7 @@ use fmp_core::{
     spec::Spec,
 };
 use fmp_exec::{Applied, Environment, Failure, Task, provider::Power};
-use fmp_plan::safety;
+use fmp_plan::{safety, verdict::Checkout};
 use miette::miette;
 
 pub use self::list::{Machine, Machines, State};
@@ -51,7 +51,8 @@ pub async fn list(cluster: &Cluster) -> Result<Machines> {
 /// The cluster can't be observed or has no such node, or the hypervisor or the BMC reports an error.
 pub async fn switch_off(cluster: &Cluster, node: &NodeName) -> Result<Outcome> {
     let environment = environment_of(cluster)?;
-    change_alone(cluster, node, safety::permit_switch_off, || environment.power(node, Power::Off)).await
+    change_alone(cluster, node, Checkout::Unknown, safety::permit_switch_off, || environment.power(node, Power::Off))
+        .await
 }
 
 /// Switches the machine of a node on.
@@ -73,19 +74,29 @@ pub async fn switch_on(cluster: &Cluster, node: &NodeName) -> Result<Outcome> {
 /// Fails like [`switch_off`].
 pub async fn delete(cluster: &Cluster, node: &NodeName) -> Result<Outcome> {
     let environment = environment_of(cluster)?;
-    change_alone(cluster, node, safety::permit_deletion, || environment.delete(node)).await
+    change_alone(cluster, node, Checkout::Current, safety::permit_deletion, || environment.delete(node)).await
 }
 
 /// Makes a change that `permit` allows while no other run changes the cluster. Two runs that each take away one main would both find
 /// a quorum. The cluster is observed again with the lease, since another run may have ended in between.
+///
+/// An old checkout may retire a node that is in use again. `tolerated` is the worst checkout that may make the change.
 async fn change_alone<'a>(
     cluster: &Cluster,
     node: &NodeName,
+    tolerated: Checkout,
     permit: fn(&Spec, &Observation, &NodeName) -> Result<(), String>,
     change: impl FnOnce() -> Task<'a, Result<Applied, Failure>>,
 ) -> Result<Outcome> {
+    let check = |observed: &Observation| {
+        let checkout = cluster.checkout(observed).unless_superseded(&cluster.spec, observed);
+        match checkout.obstacle(observed).filter(|_| checkout > tolerated) {
+            Some(until) => Err(format!("{node} stays as it is until {until}")),
+            None => permit(&cluster.spec, observed, node),
+        }
+    };
     let observed = observe_node(cluster, node).await?;
-    if let Err(why) = permit(&cluster.spec, &observed, node) {
+    if let Err(why) = check(&observed) {
         return Ok(Outcome::Refused(why));
     }
     let providers = &cluster.connections()?.providers;
@@ -96,7 +107,7 @@ async fn change_alone<'a>(
         Err(ApplyError::Refused(why)) => return Ok(Outcome::Refused(why.to_string())),
         Err(error) => return Err(error.into()),
     };
-    let result = match observe(cluster).await.map(|now| permit(&cluster.spec, &now, node)) {
+    let result = match observe(cluster).await.map(|now| check(&now)) {
         Ok(Ok(())) => outcome(node, change().await),
         Ok(Err(why)) => Ok(Outcome::Refused(why)),
         Err(error) => Err(error),

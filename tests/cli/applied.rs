@@ -120,6 +120,15 @@ fn an_old_checkout_deletes_nothing_that_a_newer_commit_has_added() {
 }
 
 #[test]
+fn an_old_checkout_switches_off_and_deletes_no_machine() {
+    let (_ana, ben) = new_and_old_checkout();
+    for command in ["off", "delete"] {
+        let old = ben.fmp(&["machines", command, "work-1"]);
+        assert!(code(&old) == 3 && all_output(&old).contains("until this checkout has"), "{}", all_output(&old));
+    }
+}
+
+#[test]
 fn an_old_checkout_that_applies_a_change_of_its_own_still_deletes_nothing() {
     let (_ana, ben) = new_and_old_checkout();
     fs::write(ben.file("shop/three.yaml"), config_map("three")).unwrap();

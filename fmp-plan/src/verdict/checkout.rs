@@ -35,16 +35,25 @@ impl Checkout {
         if consent(spec, observed).is_some() { Self::Current } else { self }
     }
 
+    /// The condition for which a change without a plan waits. `None` if this checkout is current.
+    #[doc(hidden)]
+    pub fn obstacle(self, observed: &Observed) -> Option<String> {
+        let (commit, way_out) = (applied_commit(observed), way_out(observed));
+        match self {
+            Self::Current => None,
+            Self::Unknown => Some(format!(
+                "git shows that this checkout has {commit}: clone the whole history, or run `git fetch --unshallow`{way_out}"
+            )),
+            Self::Old => Some(format!("this checkout has {commit}: get it with `git pull`{way_out}")),
+        }
+    }
+
     /// Adds the files that this checkout may lack to those that were not read.
     pub(crate) fn unread<'a>(self, unread: &'a Unread, observed: &Observed) -> Cow<'a, Unread> {
         if self != Self::Unknown {
             return Cow::Borrowed(unread);
         }
-        let until = format!(
-            "git shows that this checkout has {}: clone the whole history, or run `git fetch --unshallow`{}",
-            applied_commit(observed),
-            way_out(observed)
-        );
+        let until = self.obstacle(observed).unwrap_or_default();
         Cow::Owned(unread.clone().until_newer(until))
     }
 
