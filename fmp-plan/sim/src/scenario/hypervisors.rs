@@ -116,6 +116,9 @@ pub(super) fn play(
         (_, Some(node)) => world.destroy_machine(node),
         (_, None) => {}
     }
+    if Stream::new(seed, "host keys").chance(500) {
+        world.pin_host_keys();
+    }
     let mut sim = Simulation::new(case.clone(), world, swarm, seed);
     if trace == Trace::On {
         sim.keep_trace();

@@ -33,6 +33,9 @@ pub(super) struct Fleet {
     /// Facts that a copy of a cluster repeats, because their causes are not known.
     #[serde(skip)]
     copied: BTreeMap<NodeName, Fact<MachineDetail>>,
+    /// The nodes that a scenario treats as if their tables had a `host-key`.
+    #[serde(skip)]
+    pinned_keys: BTreeSet<NodeName>,
 }
 
 /// What the current `cluster.toml` says about hypervisors and BMCs.
@@ -42,6 +45,8 @@ pub(super) struct FleetInFile {
     /// The hosts with libvirt. `None` with Proxmox, whose API answers for all its nodes.
     hosts: Option<Vec<String>>,
     bmcs: BTreeSet<NodeName>,
+    /// The nodes whose tables have a `host-key`.
+    host_keys: BTreeSet<NodeName>,
     pub(super) system: Option<String>,
 }
 
@@ -85,6 +90,13 @@ impl Fleet {
         self.vms.get(node).filter(|vm| !self.is_blind && self.answers(vm.host()))
     }
 
+    /// Whether FMP can't log in to a machine, because its host key is only in a description that FMP can't read. A real run
+    /// remembers the keys that it has read. A simulated one loses them at once.
+    pub(super) fn hides_host_key(&self, node: &NodeName) -> bool {
+        let is_pinned = self.file.host_keys.contains(node) || self.pinned_keys.contains(node);
+        self.has_hypervisors() && self.vms.contains_key(node) && self.visible(node).is_none() && !is_pinned
+    }
+
     /// Why a machine that FMP can't see may be at `place`. Proxmox tells any token whether an id is taken.
     pub(super) fn doubt_about(&self, place: &MachinePlace) -> Option<String> {
         let has_id = |vm: &Vm| vm.detail.place.as_ref().is_some_and(|own| own.id == place.id);
@@ -125,7 +137,9 @@ impl World {
             _ => None,
         });
         let place = |(name, node): (&NodeName, &fmp_core::spec::Node)| Some((name.clone(), node.vm.clone()?.place));
+        let with_key = spec.everyone().filter(|(_, node)| node.ssh.host_key.is_some());
         self.fleet.file = FleetInFile {
+            host_keys: with_key.map(|(name, _)| name.clone()).collect(),
             places: spec.everyone().filter_map(place).collect(),
             hosts,
             bmcs: spec.everyone().filter(|(_, node)| node.bmc.is_some()).map(|(name, _)| name.clone()).collect(),
@@ -237,6 +251,11 @@ impl World {
     /// Whether the hypervisors are a cluster of Proxmox.
     pub fn has_proxmox(&self) -> bool {
         self.fleet.has_hypervisors() && self.fleet.file.hosts.is_none()
+    }
+
+    /// Treats the virtual machines that exist now as if their tables had a `host-key`.
+    pub(crate) fn pin_host_keys(&mut self) {
+        self.fleet.pinned_keys = self.fleet.vms.keys().cloned().collect();
     }
 
     /// Sets whether a hypervisor is silent. Its machines go on.

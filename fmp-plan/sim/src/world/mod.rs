@@ -248,6 +248,9 @@ impl World {
             Some(host) if self.guards.host_keys && self.pinned.get(node) != Some(&host.machine) => {
                 Err(never(unreachable()))
             }
+            Some(_) if self.fleet.hides_host_key(node) && self.there.as_ref() != Some(node) => {
+                Err(later(unreachable()))
+            }
             Some(host) if host.power.is_on() && (host.reachable || self.there.as_ref() == Some(node)) => Ok(()),
             Some(_) | None => Err(later(unreachable())),
         }

@@ -166,8 +166,20 @@ fn a_lost_main_is_replaced_only_when_every_hypervisor_denies_having_it() {
 }
 
 #[test]
+fn the_guests_of_a_silent_hypervisor_answer_only_with_a_host_key() {
+    let (mut story, main) = (Story::settled("libvirt"), node("main-3"));
+    story.happen(|world| world.set_hypervisor_silent("hv-3", true));
+    assert!(story.observe().host(&main).is_none() && story.observe().host(&node("main-2")).is_some());
+    story.check_waits("main-3", "the hypervisor hv-3 does not answer");
+    let key = "'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJdD7y3aLq454yWBdwLWbieU1ebz9/cu7/QEXn9OIeZJ'";
+    story.edit([set("nodes.main-3", "ssh.host-key", key)]);
+    assert!(story.observe().host(&main).is_some());
+}
+
+#[test]
 fn a_silent_hypervisor_holds_up_only_its_own_machines() {
     let mut story = Story::settled("libvirt");
+    story.sim.world.pin_host_keys();
     story.happen(|world| world.set_hypervisor_silent("hv-3", true));
     assert_eq!(story.plan().standing(), fmp_plan::Standing::InSync);
     story.text += "[nodes.work-02]\nrole = 'work'\naddress = '198.18.1.2'\nvm.host = 'hv-1'\n\
@@ -181,6 +193,7 @@ fn a_silent_hypervisor_holds_up_only_its_own_machines() {
 #[test]
 fn a_blind_token_removes_no_member_and_makes_no_machine() {
     let mut story = Story::settled("proxmox");
+    story.sim.world.pin_host_keys();
     story.happen(|world| (world.power_off(&node("main-3")), world.set_token_blind(true)));
     story.check_waits("main-3", "the id 103 is taken");
     story.edit([set("nodes.main-3", "vm.id", "999")]);
@@ -323,6 +336,7 @@ fn the_plan_and_the_doctor_name_a_hypervisor_with_a_quorum_and_the_doctor_other_
     story.edit([set("nodes.main-3", "vm.host", "'hv-1'"), set("nodes.main-1", "vm.cpus", "9")]);
     assert!(render::text(&story.plan()).contains("note: hypervisor hv-1: it holds 2 of 3 main nodes"));
     story.converge();
+    story.sim.world.pin_host_keys();
     story.happen(|world| world.set_hypervisor_silent("hv-2", true));
     let cpus = story.observe().details.machines["main-1"].as_ref().map_known(|machine| machine.cpus);
     let Fact::Known(Some(cpus)) = cpus else { panic!("{cpus:?}") };
