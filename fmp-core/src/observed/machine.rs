@@ -118,6 +118,15 @@ impl Details {
         self.machines.get(node).and_then(Fact::known)
     }
 
+    /// A silent hypervisor on which the machine of `node` may run, although another one reports it as off. libvirt keeps the
+    /// definition of a machine that has migrated away. An id of Proxmox exists only once.
+    #[doc(hidden)]
+    pub fn hypervisor_that_may_run(&self, node: &NodeName) -> Option<&str> {
+        let machine = self.machine(node)?;
+        let may_be_stale = !machine.running && machine.place.as_ref().is_some_and(|place| place.id.is_none());
+        self.silent_hypervisors.keys().next().filter(|_| may_be_stale).map(String::as_str)
+    }
+
     /// Checks that the BMC in the table of `node` manages the very server on which the node's kubelet ran. With a mistake in
     /// its URL, the BMC would report the power of another server.
     ///

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fmp_core::{
     NodeName,
-    observed::{Fact, Machine, MachineOrigin, Observation},
+    observed::{EtcdMember, Fact, Machine, MachineOrigin, Observation},
 };
 
 use crate::Questions;
@@ -70,7 +70,12 @@ fn proof(observation: &Observation, node: &NodeName) -> Proof {
         MachineOrigin::Unfinished if host.is_none_or(|host| matches!(host.cluster_id, Fact::Absent)) => Proof::Absent,
         MachineOrigin::Provisioned | MachineOrigin::Server if host.is_some() => Proof::On,
         MachineOrigin::Provisioned if machine.running => Proof::On,
-        MachineOrigin::Provisioned => Proof::Off,
+        MachineOrigin::Provisioned => {
+            match details.hypervisor_that_may_run(node).zip(sign_of_life(observation, node)) {
+                Some((silent, sign)) => Proof::Doubt(format!("its machine may run on {silent}, since {sign}")),
+                None => Proof::Off,
+            }
+        }
         MachineOrigin::Server => match (details.identity_of_server(node), machine.running) {
             (Ok(()), true) => Proof::On,
             (Ok(()), false) => Proof::Off,
@@ -85,12 +90,15 @@ fn proof(observation: &Observation, node: &NodeName) -> Proof {
     }
 }
 
-/// Returns why a machine that no hypervisor has reported may still exist.
-fn doubt_about_absence(observation: &Observation, node: &NodeName) -> Option<String> {
+fn member_of<'a>(observation: &'a Observation, node: &NodeName) -> Option<&'a EtcdMember> {
+    observation.etcd.known()?.members.values().find(|member| member.name == node.as_str())
+}
+
+/// Returns what shows that the machine of a node runs.
+fn sign_of_life(observation: &Observation, node: &NodeName) -> Option<&'static str> {
     let object = observation.api.known().and_then(|api| api.nodes.get(node.as_str()));
-    let mut members = observation.etcd.known().into_iter().flat_map(|etcd| etcd.members.values());
-    let member = members.find(|member| member.name == node.as_str());
-    let signs_of_life = [
+    let member = member_of(observation, node);
+    let signs = [
         (
             observation.host(node).is_some() || observation.other_keys.contains_key(node),
             "a host answers at its address",
@@ -98,9 +106,16 @@ fn doubt_about_absence(observation: &Observation, node: &NodeName) -> Option<Str
         (member.is_some_and(|member| member.healthy == Fact::Known(true)), "its member of etcd answers"),
         (object.is_some_and(|object| object.ready), "its Node is Ready"),
     ];
-    if let Some((_, sign)) = signs_of_life.into_iter().find(|(is_shown, _)| *is_shown) {
+    signs.into_iter().find_map(|(is_shown, sign)| is_shown.then_some(sign))
+}
+
+/// Returns why a machine that no hypervisor has reported may still exist.
+fn doubt_about_absence(observation: &Observation, node: &NodeName) -> Option<String> {
+    if let Some(sign) = sign_of_life(observation, node) {
         return Some(format!("no hypervisor shows its machine, but {sign}"));
     }
+    let object = observation.api.known().and_then(|api| api.nodes.get(node.as_str()));
+    let member = member_of(observation, node);
     // A machine may have migrated to the silent hypervisor. So only a node that has never joined is known to have none.
     let (silent, why) = observation.details.silent_hypervisors.first_key_value()?;
     let can_tell = observation.etcd.known().is_some() && observation.api.known().is_some();

@@ -31,6 +31,15 @@ impl<'a> Departure<'a> {
             Fact::Absent | Fact::Unknown(_) => false,
         };
         let host = self.sides.observed.hosts.get(self.name);
+        if let Some(silent) = self.sides.release.machines.hypervisor_that_may_run(self.name)
+            && matches!(host, Some(Fact::Unknown(_)) | None)
+            && !self.sides.spec.is_destroyed(self.name)
+        {
+            return Err(format!(
+                "{silent} answers, since its machine may have migrated there; if it has not, write `consent = [\"{}\"]`",
+                Spec::word_that_destroyed(self.name)
+            ));
+        }
         let why = match host {
             Some(Fact::Known(host)) if !is_bare(host) && !is_off => return self.state_of_answering_host(host),
             Some(Fact::Known(_)) => return Ok(MachineState::Gone),

@@ -98,11 +98,12 @@ pub(super) struct Guest<'a> {
 }
 
 impl Guest<'_> {
-    /// Checks that no machine answers at `address`. `unused_key` is a host key that no machine has.
-    pub(super) async fn check_address(self, address: Ipv4Addr, unused_key: &str) -> Result<(), GuestError> {
-        let connection = self.guests.connect(self.node, unused_key)?;
+    /// Checks that no machine answers at `address`. Any `host_key` will do, since every answer counts.
+    pub(super) async fn check_address(self, address: Ipv4Addr, host_key: &str) -> Result<(), GuestError> {
+        let connection = self.guests.connect(self.node, host_key)?;
         let seen = match within(PROBE_LIMIT, connection.run("true", &[], Input::Empty)).await {
             Some(Err(error)) if error.is_another_key() => "an SSH server answers there".to_owned(),
+            Some(Ok(_) | Err(TransportError::Authentication { .. })) => "it has the same host key".to_owned(),
             // With another `host`, the refusal may come from a forwarded port.
             Some(Err(TransportError::Unreachable { host, port, source }))
                 if source.kind() == ErrorKind::ConnectionRefused && host == address.to_string() =>

@@ -118,7 +118,8 @@ impl VirtualMachines {
     }
 
     async fn set_power(&self, node: &NodeName, want: Power) -> Result<Applied, Failure> {
-        let mut made = match self.find(node, &self.list().await).await {
+        let listing = self.list().await;
+        let mut made = match self.find(node, &listing).await {
             Found::Made(made) => *made,
             Found::Absent(_) => return Err(refusal(format!("{node} has no machine; `fmp apply` creates it"))),
             Found::Unproven(error) => return Err(Failure { effect: Effect::None, ..error.into() }),
@@ -128,10 +129,20 @@ impl VirtualMachines {
         match (want, made.description.stage.clone()) {
             (Power::Off, _) => self.switch(&mut made, want).await?,
             (Power::On, Stage::Ready { lasting }) => {
+                // libvirt keeps the definition of a machine that has migrated away.
+                let guest = Guest { guests: &*self.guests, node, limit: EMULATED_BOOT_LIMIT };
+                if let Some(silent) = listing.silent.keys().next().filter(|_| !was_there && made.vm.id.is_none())
+                    && let Err(GuestError::AddressInUse { seen, .. }) =
+                        guest.check_address(made.description.address, &lasting).await
+                {
+                    return Err(refusal(format!(
+                        "a machine has the address of {node} ({seen}), so {node} may run on {silent}; bring {silent} back"
+                    )));
+                }
                 self.switch(&mut made, want).await?;
                 // After a person has replaced the key, only the plan's own connection knows the right one.
                 if !self.guests.has_own_host_key(node) && self.slots.contains_key(node) {
-                    Guest { guests: &*self.guests, node, limit: EMULATED_BOOT_LIMIT }.wait_for_login(&lasting).await?;
+                    guest.wait_for_login(&lasting).await?;
                 }
             }
             (Power::On, Stage::Deleting) => return Err(half_deleted(node)),

@@ -268,3 +268,17 @@ async fn an_address_in_use_and_a_wrong_login_key_are_named() {
     let error = guest(&no_login).generate_key("").await.unwrap_err();
     assert!(error.to_string().contains("`authorized-keys`"), "{error}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_starts_beside_a_silent_hypervisor_only_if_its_address_is_free() {
+    let (lab, folder, text) = (Lab::new(), tempfile::tempdir().unwrap(), String::new);
+    let node = lab.bed.node();
+    lab.provision().await.unwrap();
+    lab.bed.environment().power(&node, Power::Off).await.unwrap();
+    lab.state().silent = Some("kvm-2");
+    let guests = Arc::new(Refusing(TransportError::HostKeyChanged { host: text(), expected: text(), seen: text() }));
+    let image = image::tests::image_in(folder.path());
+    let answering = VirtualMachines::new(memory::CLUSTER, BTreeMap::new(), image, lab.hypervisor.clone(), guests);
+    assert_eq!(answering.power(&node, Power::On).await.unwrap_err().effect, Effect::None);
+    assert_eq!(lab.bed.environment().power(&node, Power::On).await.unwrap(), Applied::Done);
+}

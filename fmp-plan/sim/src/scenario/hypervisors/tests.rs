@@ -268,6 +268,21 @@ fn a_machine_that_may_restart_leaves_only_after_it_was_switched_off() {
 }
 
 #[test]
+fn a_definition_that_a_migration_may_have_left_behind_is_no_proof() {
+    let (mut story, main) = (Story::settled("libvirt"), node("main-3"));
+    story.sim.world.pin_host_keys();
+    story.happen(|world| (world.set_reachable(&main, false), world.set_hypervisor_silent("hv-2", true)));
+    let mut seen = story.observe();
+    let Some(Fact::Known(machine)) = seen.details.machines.get_mut(&main) else { panic!("main-3 has no machine") };
+    machine.running = false;
+    fmp_exec::absence::weigh(&mut seen, &story.sim.case.questions);
+    assert!(!seen.is_off(&main), "its Node is Ready");
+    story.exchange_main("libvirt");
+    story.happen(|world| world.switch_machine(&main, Power::Off).unwrap());
+    story.check_waits("main-3", "hv-2 answers, since its machine may have migrated there");
+}
+
+#[test]
 fn a_machine_under_high_availability_leaves_while_it_is_off_only_with_the_consent() {
     let (mut story, main) = (Story::settled("proxmox"), node("main-3"));
     story.exchange_main("proxmox");
