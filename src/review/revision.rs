@@ -18,6 +18,7 @@ use crate::{
     Cluster, ErrorKind, Files, Result,
     cluster::{
         checkout::{git, git_in, place_in_repository},
+        manifests::check_sources,
         text,
     },
     error::WithKind as _,
@@ -139,6 +140,7 @@ fn shown_paths(text: &str) -> impl Iterator<Item = String> {
 }
 
 /// Refuses paths and links that lead out of the work tree `root`. helm follows links, and a chart can print any file that it finds.
+/// kustomize takes its bases from any folder.
 fn check_confined(root: &Path, files: &Files) -> miette::Result<()> {
     let (root, mut seen) = (fs::canonicalize(root).into_diagnostic()?, BTreeSet::new());
     check_path(&root, &files.file, &mut seen)?;
@@ -148,7 +150,11 @@ fn check_confined(root: &Path, files: &Files) -> miette::Result<()> {
     }
     // `Cluster::open` reports a file that can't be read.
     let text = text::read(&files.file).unwrap_or_default();
-    shown_paths(&text).try_for_each(|path| check_path(&root, &files.folder().join(path), &mut seen))
+    shown_paths(&text).try_for_each(|path| check_path(&root, &files.folder().join(path), &mut seen))?;
+    for path in spec::manifest_paths(&text) {
+        check_sources(&files.folder().join(path), |source| check_path(&root, source, &mut seen))?;
+    }
+    Ok(())
 }
 
 fn check_path(root: &Path, path: &Path, seen: &mut BTreeSet<PathBuf>) -> miette::Result<()> {

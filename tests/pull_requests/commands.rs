@@ -1,13 +1,13 @@
 //! Tests `fmp plan --against`, `fmp apply` with a reviewed plan, and `fmp validate`.
 
-use std::{fs, os::unix::fs::symlink};
+use std::{env, fs, os::unix::fs::symlink};
 
 use fmp::core::{
     Secret,
     manifest::{ManifestFile, parse_folder, sops::DecryptedFile},
 };
 
-use crate::repository::{Repository, SIMULATED, assert_has, config_map};
+use crate::repository::{Repository, SIMULATED, all_output, assert_has, config_map};
 
 /// A repository with a cluster that is not installed. `more` is added to its `cluster.toml`.
 fn committed(more: &str) -> Repository {
@@ -176,6 +176,33 @@ fn no_path_and_no_link_leads_out_of_the_repository() {
     tree.write("common/b.yaml", &config_map("b", "1"));
     symlink("../common/b.yaml", tree.path("shop/b.yaml")).unwrap();
     tree.fmp("plan --against HEAD", 2);
+}
+
+#[test]
+fn a_kustomization_takes_its_bases_only_from_the_repository() {
+    let tree = committed("");
+    fs::create_dir(tree.beside("private")).unwrap();
+    tree.stand_in("kubectl", &format!("printf '%s' '{}---\n{}'", config_map("a", "1"), config_map("rendered", "1")));
+    tree.write("shop/kustomization.yaml", "resources: [../base]\n");
+    tree.write("shop/unused/kustomization.yaml", "resources: [../../../private]\n");
+    fs::create_dir(tree.path("base")).unwrap();
+    fs::create_dir(tree.path("shop/unused/deep")).unwrap();
+    symlink("../shop/unused/deep", tree.path("base/deep")).unwrap();
+    let path = format!("{}:{}", tree.beside("bin").display(), env::var("PATH").unwrap());
+    for (base, exit, word) in [
+        ("resources: [a.yaml]", 2, "ConfigMap/default/rendered"),
+        ("resources: [../../private]", 1, "private"),
+        ("resources: [deep/../../../private]", 1, "private"),
+        ("bases: [../shop/unused]", 1, "private"),
+        ("components: [../../private]", 1, "private"),
+        ("generators: [../../private]", 1, "private"),
+        ("resources: ['https://example.org/a.yaml']", 1, "URL"),
+    ] {
+        tree.write("base/kustomization.yaml", base);
+        let output = tree.command("plan --against HEAD").env("PATH", &path).output().unwrap();
+        assert_eq!(output.status.code(), Some(exit), "{base}: {}", all_output(&output));
+        assert_has(&all_output(&output), &[word]);
+    }
 }
 
 #[test]

@@ -1,7 +1,5 @@
 //! Runs both pipelines for a simulated cluster.
 
-use std::{fs, os::unix::fs::PermissionsExt as _};
-
 use crate::{
     code_host::Host,
     repository::{Repository, SIMULATED, assert_has, config_map},
@@ -133,11 +131,7 @@ fn with_stand_ins(host: Host, programs: &[(&str, &str)]) -> Project {
     project.tree.commit();
     project.tree.git(&["push", "origin", "main"]);
     for (name, script) in programs {
-        let path = project.tree.beside("bin").join(name);
-        // It may be a link to the real program.
-        _ = fs::remove_file(&path);
-        fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
-        fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
+        project.tree.stand_in(name, script);
     }
     project
 }

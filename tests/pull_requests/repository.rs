@@ -2,6 +2,7 @@
 
 use std::{
     env, fs,
+    os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
     process::{Command, Output},
 };
@@ -74,6 +75,16 @@ impl Repository {
     pub(crate) fn write(&self, name: &str, text: &str) {
         fs::create_dir_all(self.path(name).parent().unwrap()).unwrap();
         fs::write(self.path(name), text).unwrap();
+    }
+
+    /// Puts a shell script in place of a program into the folder `bin` beside the work tree.
+    pub(crate) fn stand_in(&self, name: &str, script: &str) {
+        fs::create_dir_all(self.beside("bin")).unwrap();
+        let path = self.beside("bin").join(name);
+        // It may be a link to the real program.
+        _ = fs::remove_file(&path);
+        fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
     }
 
     /// Replaces a text in `cluster.toml`.

@@ -7,6 +7,8 @@ pub mod chart;
 mod collect;
 pub mod jobs;
 mod kind;
+#[doc(hidden)]
+pub mod kustomization;
 pub(crate) mod layout;
 mod limits;
 mod names;

@@ -9,6 +9,7 @@ mod encrypted;
 mod ignored;
 mod programs;
 mod rendered;
+mod sources;
 
 use std::{
     collections::BTreeSet,
@@ -29,6 +30,7 @@ use miette::{IntoDiagnostic, WrapErr, miette};
 
 pub(super) use self::programs::in_store;
 use self::rendered::Package;
+pub(crate) use self::sources::check_sources;
 use super::{Files, text::read};
 
 /// The extensions of manifests.

@@ -21,7 +21,7 @@ use super::{complaint, ignored, programs, read, sorted_entries};
 use crate::Files;
 
 /// The names under which kustomize looks for its file.
-const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+pub(super) const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 
 pub(super) const CHART: &str = "Chart.yaml";
 pub(super) const VALUES: &str = "values.yaml";
