@@ -17,6 +17,10 @@ use crate::{
 
 const NO_PLAN: &str = "### No plan\n\nThe plan for the newest commit can't be made. The log of the job says why.\n";
 
+/// A code host keeps an approval until the next commit, but a pipeline can run again for the same one.
+const CHANGED: &str = "**The plan for this commit has changed**, for example because the target branch has moved. \
+                       An approval may be older than this plan, so review it again.\n\n";
+
 /// A job of the pipeline for one cluster.
 #[derive(Debug)]
 pub struct Job {
@@ -60,7 +64,10 @@ impl Job {
             let help = format!("make it with `fmp plan --max-size {most}`");
             return Err(miette!(help = help, "{} is too large for a comment", markdown.display()).into());
         }
-        self.api.write_comment(number, &self.mark("plan"), plan)?;
+        let mark = self.mark("plan");
+        let earlier = self.api.comment(number, &mark)?;
+        let earlier = earlier.as_ref().and_then(|comment| comment.text.strip_prefix(&mark));
+        self.api.write_comment(number, &mark, &plan_comment(commit, plan, earlier.unwrap_or_default()))?;
         Ok(None)
     }
 
@@ -160,6 +167,17 @@ impl Job {
         cluster.note(&format!("{}\nto carry out exactly this, {how}", forecast.text(2)));
         format!("To carry out exactly the plan below, {how}.\n\n")
     }
+}
+
+/// The text of a plan's comment, which replaces `earlier`. A warning stays until the next commit, so that another run can't hide it.
+fn plan_comment(commit: &str, plan: &str, earlier: &str) -> String {
+    let first_line = format!("For commit `{commit}`.\n\n");
+    // The last line has the effects of a plan.
+    let has_changed = earlier.trim_start().strip_prefix(&first_line).is_some_and(|rest| {
+        rest.starts_with(CHANGED) || rest.trim_end().lines().next_back() != plan.trim_end().lines().next_back()
+    });
+    let warning = if has_changed { CHANGED } else { "" };
+    format!("{first_line}{warning}{plan}")
 }
 
 async fn observed_forecast(cluster: &Cluster) -> Result<Forecast<'_>> {

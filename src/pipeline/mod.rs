@@ -20,7 +20,7 @@ pub enum CodeHost {
 
 impl CodeHost {
     /// The size in bytes of the largest text that a job writes. GitHub takes 65,536 characters in a comment and GitLab 1,000,000;
-    /// the rest is for the mark by which FMP finds its comment.
+    /// the rest is for the mark by which FMP finds its comment, and for the lines about its commit.
     const fn max_bytes(self) -> usize {
         match self {
             Self::GitHub => 65_000,

@@ -86,6 +86,27 @@ fn thorough_a_commit_without_a_plan_withdraws_the_earlier_one() {
     }
 }
 
+#[test]
+fn thorough_a_comment_says_that_the_plan_for_its_commit_has_changed() {
+    let project = installed(Host::GitHub);
+    let number = reviewed(&project, |tree| tree.write("shop/a.yaml", &config_map("a", "2")));
+    let warns = || {
+        project.run(Event::Pull(number), 0);
+        let commit = project.server.state().pulls[number - 1].commit.clone();
+        let comment = last_comment(&project, number);
+        assert_has(&comment, &[&format!("For commit `{commit}`")]);
+        comment.contains("The plan for this commit has changed")
+    };
+    project.merge(project.open(|tree| tree.write("shop/b.yaml", &config_map("b", "1"))));
+    assert!(!warns(), "the effects are the same");
+    project
+        .merge(project.open(|tree| tree.write("shop/a.yaml", &format!("immutable: false\n{}", config_map("a", "1")))));
+    assert!(warns());
+    assert!(warns(), "another run keeps the warning");
+    project.push(number, |tree| tree.write("README.md", "The cluster.\n"));
+    assert!(!warns(), "a new commit dismisses the approvals");
+}
+
 /// The queue runs after the approval, so its plan is not reviewed.
 #[test]
 fn a_merge_queue_writes_no_comment() {
@@ -117,7 +138,7 @@ fn thorough_a_plan_that_is_too_large_for_a_comment_is_shortened_and_applied() {
         });
         project.run(Event::Push(&project.merge(number)), 0);
     }
-    assert_has(&project.posts(Some(3))[0][..600], &["### Plan: 43 changes", "shortened to fit", "what happens"]);
+    assert_has(&project.posts(Some(3))[0][..660], &["### Plan: 43 changes", "shortened to fit", "what happens"]);
 }
 
 /// The pipeline of a cluster on machines, whose runner has shell scripts in place of these programs.
