@@ -22,7 +22,7 @@ use super::{
 /// `fmp apply`.
 pub(crate) async fn run(cluster: &Cluster, args: &ApplyArgs) -> miette::Result<Exit> {
     let saved = args.plan.as_deref().map(Saved::read).transpose()?;
-    Box::pin(run_with(cluster, saved, args)).await
+    Box::pin(run_with(cluster, saved, args, || ())).await
 }
 
 /// Observes the cluster and checks its plan against what was `saved`.
@@ -37,8 +37,13 @@ async fn prepare(cluster: &Cluster, saved: Option<Saved>) -> fmp::Result<Result<
     }
 }
 
-/// `fmp apply`, after its file was read.
-pub(super) async fn run_with(cluster: &Cluster, saved: Option<Saved>, args: &ApplyArgs) -> miette::Result<Exit> {
+/// `fmp apply`, after its file was read. Calls `on_begin` before it changes anything.
+pub(super) async fn run_with(
+    cluster: &Cluster,
+    saved: Option<Saved>,
+    args: &ApplyArgs,
+    on_begin: impl FnOnce(),
+) -> miette::Result<Exit> {
     let prepared = match prepare(cluster, saved).await? {
         Ok(prepared) => prepared,
         Err(Refusal::Unfit(findings)) => return Ok(refuse_unfit_hosts(&findings)),
@@ -79,6 +84,7 @@ pub(super) async fn run_with(cluster: &Cluster, saved: Option<Saved>, args: &App
         output::print_note("not confirmed: nothing was changed");
         return Ok(Exit::Error);
     }
+    on_begin();
     Box::pin(carry_out(cluster, prepared, args)).await
 }
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand, ValueEnum};
 use fmp::{
     Cluster, Files,
-    pipeline::{CodeHost, Job},
+    pipeline::{CodeHost, Job, Progress},
     review::Saved,
 };
 use fmp_plan::Standing;
@@ -91,12 +91,13 @@ async fn apply(job: &Job, cluster: &Cluster, code: Option<&str>) -> miette::Resu
     };
     code.filter(|code| !code.is_empty()).inspect(|code| reviewed.add_code(code));
     let args = ApplyArgs { plan: None, yes: true, json: false };
-    let result = Box::pin(super::apply::run_with(cluster, Some(Saved::Reviewed(reviewed.clone())), &args)).await;
+    let (saved, mut progress) = (Some(Saved::Reviewed(reviewed.clone())), Progress::NotBegun);
+    let result = Box::pin(super::apply::run_with(cluster, saved, &args, || progress = Progress::Begun)).await;
     let exit = result.inspect_err(output::print_error).unwrap_or(Exit::Error);
     if exit == Exit::Success {
         job.report_success(cluster)?;
     } else {
-        job.report_failure(cluster, &reviewed).await?;
+        job.report_failure(cluster, &reviewed, progress).await?;
     }
     Ok(exit)
 }

@@ -21,6 +21,18 @@ const NO_PLAN: &str = "### No plan\n\nThe plan for the newest commit can't be ma
 const CHANGED: &str = "**The plan for this commit has changed**, for example because the target branch has moved. \
                        An approval may be older than this plan, so review it again.\n\n";
 
+/// The beginning of a result after which the cluster may have a part of the changes.
+const NOT_FINISHED: &str = "### Not finished";
+
+/// How far a run has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Progress {
+    /// It has changed nothing.
+    NotBegun,
+    /// It may have carried out steps.
+    Begun,
+}
+
 /// A job of the pipeline for one cluster.
 #[derive(Debug)]
 pub struct Job {
@@ -116,27 +128,49 @@ impl Job {
     ///
     /// # Errors
     /// No plan can be made, or the code host refuses.
-    pub async fn report_failure(&self, cluster: &Cluster, reviewed: &Reviewed) -> Result<()> {
+    pub async fn report_failure(&self, cluster: &Cluster, reviewed: &Reviewed, progress: Progress) -> Result<()> {
         let forecast = observed_forecast(cluster).await?;
         let allowed = forecast.plans().iter().filter(|planned| planned.standing() == Standing::Steps);
         let excess = reviewed.excess(allowed.map(|planned| &planned.plan));
+        let (unreviewed, blocked) = if progress == Progress::Begun || self.is_unfinished(cluster)? {
+            let heading = |why: &str| format!("{NOT_FINISHED}: {why}\n\nA part of the changes may have been made.\n");
+            (heading("the rest needs a review"), heading("the rest is blocked"))
+        } else {
+            let heading = |why: &str| format!("### Not applied: {why}\n");
+            (heading("the cluster needs more than what was reviewed"), heading("the plan is blocked"))
+        };
         let mut text = if !excess.is_empty() {
             let difference = render::code_block("diff", &excess, self.host.max_bytes() / 5);
-            let approval = self.how_to_approve(cluster, &forecast);
-            format!("### Not applied: the cluster needs more than what was reviewed\n{difference}\n{approval}")
+            format!("{unreviewed}{difference}\n{}", self.how_to_approve(cluster, &forecast))
         } else if forecast.standing() == Standing::Blocked {
-            "### Not applied: the plan is blocked\n\nRemove the cause below, then run the job again.\n\n".to_owned()
+            format!("{blocked}\nRemove the cause below, then run the job again.\n\n")
         } else {
-            "### Not finished\n\nThe log of the job says why. Run the job again, and it continues.\n\n".to_owned()
+            format!("{NOT_FINISHED}\n\nThe log of the job says why. Run the job again, and it continues.\n\n")
         };
         text.push_str(&forecast.markdown(self.host.max_bytes() - text.len()));
         self.report(cluster, &text)
     }
 
-    fn report(&self, cluster: &Cluster, markdown: &str) -> Result<()> {
+    /// Whether an earlier run for this commit has ended half-way.
+    fn is_unfinished(&self, cluster: &Cluster) -> Result<bool> {
+        let mark = self.mark("result");
+        let start = format!("{mark}\n\n{NOT_FINISHED}");
+        for number in self.pulls_of_head(cluster)? {
+            if self.api.comment(number, &mark)?.is_some_and(|comment| comment.text.starts_with(&start)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn pulls_of_head(&self, cluster: &Cluster) -> Result<Vec<u64>> {
         let head = Vec::from_iter(git(cluster.folder(), &["rev-parse", "--verify", "HEAD"]));
+        Ok(self.merged_pulls(&head)?.into_keys().collect())
+    }
+
+    fn report(&self, cluster: &Cluster, markdown: &str) -> Result<()> {
         let write = |number| self.api.write_comment(number, &self.mark("result"), markdown);
-        Ok(self.merged_pulls(&head)?.into_keys().try_for_each(write)?)
+        Ok(self.pulls_of_head(cluster)?.into_iter().try_for_each(write)?)
     }
 
     /// Keeps one issue open while the cluster is not in sync, with its plan.

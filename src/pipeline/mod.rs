@@ -6,7 +6,10 @@ mod api;
 mod files;
 mod jobs;
 
-pub use self::{files::Place, jobs::Job};
+pub use self::{
+    files::Place,
+    jobs::{Job, Progress},
+};
 
 /// A service that hosts git repositories and runs their pipelines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

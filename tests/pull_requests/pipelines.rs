@@ -1,5 +1,10 @@
 //! Runs both pipelines for a simulated cluster.
 
+use std::io::Write as _;
+
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+use flate2::{Compression, write::ZlibEncoder};
+
 use crate::{
     code_host::Host,
     repository::{Repository, SIMULATED, assert_has, config_map},
@@ -52,6 +57,26 @@ fn thorough_a_blocked_upgrade_goes_on_when_its_cause_is_gone() {
         project.run(Event::Push(&commit), 0);
         assert_has(&project.tree.fmp("status", 0), &["Kubernetes 1.31.14"]);
     }
+}
+
+/// The review lacks the drains, which only a later hop has.
+#[test]
+fn thorough_a_run_that_ends_half_way_says_so_and_goes_on_with_a_code() {
+    let (project, mut review) = (installed(Host::GitHub), ZlibEncoder::new(Vec::new(), Compression::fast()));
+    let number = reviewed(&project, |tree| {
+        tree.edit("1.29.15", "1.31.14");
+        tree.add("consent = ['outage main-1']", "[cluster]");
+        let text = tree.save("plan --against HEAD", "whole");
+        review.write_all(text.replace("    drain\n", "").as_bytes()).unwrap();
+    });
+    let last_line = format!("\n<!-- fmp review {} -->\n", BASE64_STANDARD.encode(review.finish().unwrap()));
+    project.server.state().posts.last_mut().unwrap().text.push_str(&last_line);
+    let commit = project.merge(number);
+    for said in ["the next plan needs more", "nothing was changed"] {
+        assert_has(&project.run(Event::Push(&commit), 3), &[said]);
+        assert_has(&last_comment(&project, number), &["### Not finished: the rest needs a review", ": drain"]);
+    }
+    stories::approve(&project, &last_comment(&project, number));
 }
 
 #[test]

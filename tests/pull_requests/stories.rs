@@ -13,7 +13,7 @@ pub(crate) fn last_comment(project: &Project, number: usize) -> String {
 }
 
 /// Approves the plan that a comment or an issue shows.
-fn approve(project: &Project, text: &str) {
+pub(crate) fn approve(project: &Project, text: &str) {
     let sentence = text.lines().find(|line| line.starts_with("To carry out")).unwrap();
     project.run(Event::Approval(sentence.rsplit('`').nth(1).unwrap()), 0);
 }
