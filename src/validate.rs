@@ -5,9 +5,9 @@ use fmp_exec::merge;
 
 use crate::{Cluster, Files, Result, platform};
 
-/// Reads `cluster.toml`, all files that it names, and the lock, and checks that the bundle has all that they need. Needs no host, no
-/// credentials and no key for encrypted Secrets. Returns the findings about the cluster as a whole, such as too few nodes for its
-/// profile.
+/// Reads `cluster.toml`, all files that it names, and the lock, and checks that the bundle has all that they need. Needs no host and no
+/// credentials. A Secret needs sops and its key only if more than its values is encrypted. Returns the findings about the cluster as a
+/// whole, such as too few nodes for its profile.
 ///
 /// # Errors
 /// A file can't be read or has mistakes, or the bundle lacks a program or an image.

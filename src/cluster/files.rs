@@ -29,7 +29,7 @@ pub struct Files {
     pub lock: Option<PathBuf>,
     /// The folder with the bundle's programs and images. The default is `fmp/store` in the user's cache folder.
     pub store: Option<PathBuf>,
-    /// Whether encrypted Secrets get empty values, so that no key is needed. A plan for such files must never be carried out.
+    /// Whether Secrets get empty values if only these are encrypted, so that no key is needed. A plan for such files must never be carried out.
     pub(crate) skips_secrets: bool,
 }
 
@@ -54,7 +54,7 @@ impl Files {
         self.file.parent().unwrap_or(Path::new(""))
     }
 
-    /// The same files, for a reader that has no key for encrypted Secrets.
+    /// The same files, for a reader that does not need the values of encrypted Secrets.
     pub(crate) fn without_secrets(&self) -> Self {
         Self { skips_secrets: true, ..self.clone() }
     }

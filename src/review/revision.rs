@@ -1,7 +1,8 @@
 //! Opens a cluster's files as they are now and as another git revision has them.
 //!
-//! The present files may come from a stranger's pull request, and their plan is published. So they get no key, and every file whose
-//! content a plan could show has to be in the repository.
+//! The present files may come from a stranger's pull request, and their plan is published. So every file whose content a plan
+//! could show has to be in the repository. sops runs only for a Secret of which more than the values is encrypted, with the caller's
+//! keys; the job of a pipeline has none.
 
 use std::{
     collections::BTreeSet,
@@ -37,7 +38,8 @@ pub struct Comparison {
 }
 
 impl Comparison {
-    /// Reads the files, and those of `revision`. This needs no host, no key for encrypted Secrets, and of the history only this commit.
+    /// Reads the files, and those of `revision`. This needs no host, and of the history only this commit. A Secret needs sops and its key
+    /// only if more than its values is encrypted.
     ///
     /// # Errors
     /// git does not have the revision, a file of either side has mistakes, or a path or a link leads out of the repository.

@@ -115,6 +115,24 @@ fn encrypted_secrets_are_planned_and_validated_without_a_key() {
     assert_has(&tree.fmp("validate", 0), &["are valid"]);
 }
 
+#[test]
+fn a_secret_with_an_encrypted_name_needs_sops_and_the_callers_key() {
+    let tree = committed("");
+    let text = include_str!("../../fixtures/sops/encrypted.yaml");
+    let ciphertext = text.lines().find_map(|line| line.strip_prefix("    user: ")).unwrap();
+    tree.write("shop/db.yaml", &text.replace("name: db", &format!("name: {ciphertext}")));
+    let validate = |key: &str| {
+        let mut fmp = tree.command("validate");
+        all_output(&fmp.env("PATH", tree.beside("bin")).env("SOPS_AGE_KEY", key).output().unwrap())
+    };
+    let said = validate("right");
+    assert!(said.contains("stringData") && !said.contains("bundle"), "{said}");
+    let plain = include_str!("../../fixtures/sops/plain.yaml").replace('\'', "'\\''");
+    tree.stand_in("sops", &format!("[ \"$SOPS_AGE_KEY\" = right ] || exit 128\nprintf '%s' '{plain}'"));
+    assert_has(&validate("wrong"), &["stringData"]);
+    assert_has(&validate("right"), &["are valid"]);
+}
+
 /// Otherwise the review of a Secret would never allow its real plan.
 #[test]
 fn a_secret_has_the_same_manifest_with_and_without_its_key() {
