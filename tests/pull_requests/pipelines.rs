@@ -206,6 +206,17 @@ fn the_ssh_agent_ends_with_a_job_that_fails() {
 }
 
 #[test]
+fn gh_gets_the_server_of_its_workflow_and_a_token_for_it() {
+    let fmp = "[ \"$1\" != ci ] || [ \"$GH_ENTERPRISE_TOKEN\" != \"$GH_TOKEN\" ] || echo \"a token for $GH_HOST\"";
+    let mut project = with_stand_ins(Host::GitHub, &[("fmp", fmp)]);
+    project.runner.insert("GITHUB_SERVER_URL".to_owned(), "https://git.example.org".to_owned());
+    let number = project.open(|tree| tree.write("README.md", "The cluster.\n"));
+    for event in [Event::Pull(number), Event::Night] {
+        assert_has(&project.run(event, 0), &["a token for git.example.org\n"]);
+    }
+}
+
+#[test]
 fn init_adds_a_pipeline_to_an_existing_cluster_and_replaces_nothing() {
     let tree = Repository::new();
     tree.write("clusters/shop.toml", SIMULATED);

@@ -72,6 +72,7 @@ impl Project {
             ("HTTP_PROXY", &server.url),
             ("HTTPS_PROXY", &server.url),
             ("GH_HOST", "github.localhost"),
+            ("GITHUB_SERVER_URL", "http://github.localhost"),
         ]));
         runner.extend(variables(&[
             ("API_PROTOCOL", "http"),

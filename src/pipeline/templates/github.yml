@@ -68,9 +68,12 @@ jobs:
         if: ${{ !cancelled() && github.event.pull_request.head.repo.full_name == github.repository }}
         env:
           GH_TOKEN: ${{ github.token }}
+          GH_ENTERPRISE_TOKEN: ${{ github.token }}
           NUMBER: ${{ github.event.pull_request.number }}
           COMMIT: ${{ github.event.pull_request.head.sha }}
-        run: fmp@OPTIONS@ ci github comment --number "$NUMBER" --commit "$COMMIT" "$RUNNER_TEMP/plan.md"
+        run: |
+          export GH_HOST="${GITHUB_SERVER_URL#*://}"
+          fmp@OPTIONS@ ci github comment --number "$NUMBER" --commit "$COMMIT" "$RUNNER_TEMP/plan.md"
 
   # This job has the key to the cluster, and reads only files that were merged.
   cluster:
@@ -100,12 +103,14 @@ jobs:
       - name: Apply, or look for drift
         env:
           GH_TOKEN: ${{ github.token }}
+          GH_ENTERPRISE_TOKEN: ${{ github.token }}
           FMP_SSH_KEY: ${{ secrets.FMP_SSH_KEY }}
           FMP_KNOWN_HOSTS: ${{ vars.FMP_KNOWN_HOSTS }}
           SOPS_AGE_KEY: ${{ secrets.SOPS_AGE_KEY }}
           FMP_APPROVE: ${{ inputs.approve }}
         run: |
           echo "::stop-commands::$(cat /proc/sys/kernel/random/uuid)"
+          export GH_HOST="${GITHUB_SERVER_URL#*://}"
           if [ -n "$FMP_SSH_KEY" ]; then
             eval "$(ssh-agent -s)"
             # The next job of this runner may be that of a pull request.
