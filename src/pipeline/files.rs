@@ -71,6 +71,10 @@ impl Place {
             let include = format!("include:\n  - local: {path}\n");
             match fs::read_to_string(self.root.join(GITLAB_ROOT)) {
                 Ok(own) if own.contains(&path) => {}
+                // A second key `include` would replace the first one.
+                Ok(own) if own.lines().any(|line| line.starts_with("include:")) => {
+                    lines.push(format!("add this to the list `include` in {GITLAB_ROOT}:\n  - local: {path}"));
+                }
                 Ok(_) => lines.push(format!("add this to {GITLAB_ROOT}:\n{}", include.trim_end())),
                 Err(_) => lines.push(self.create(GITLAB_ROOT, &include)?),
             }

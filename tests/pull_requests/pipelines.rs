@@ -235,3 +235,15 @@ fn init_adds_a_pipeline_to_an_existing_cluster_and_replaces_nothing() {
     assert_has(&tree.fmp("--file ../cluster.toml init --ci github", 1), &["not in a git repository"]);
     assert!(!tree.beside("cluster.toml").exists());
 }
+
+#[test]
+fn each_cluster_of_a_repository_has_its_own_check_and_include() {
+    let tree = Repository::new();
+    tree.write("cluster.toml", SIMULATED);
+    tree.write("staging.toml", &SIMULATED.replace("'shop'", "'staging'"));
+    tree.fmp("init --ci gitlab", 0);
+    let said = tree.fmp("--file staging.toml init --ci gitlab", 0);
+    assert!(said.contains("- local: .gitlab/fmp-staging.yml") && !said.contains("include:"), "{said}");
+    tree.fmp("--file staging.toml init --ci github", 0);
+    assert_has(&tree.read(".github/workflows/fmp-staging.yml"), &["name: fmp staging plan\n"]);
+}

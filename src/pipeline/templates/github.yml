@@ -34,6 +34,8 @@ defaults:
 jobs:
   # This job reads the files of the pull request. It gets no secret, and only its last step gets a token.
   plan:
+    # The protection of a branch knows a job only by this name.
+    name: fmp @CLUSTER@ plan
     if: github.event_name == 'pull_request'
     runs-on: ubuntu-latest
     timeout-minutes: 30
@@ -77,6 +79,7 @@ jobs:
 
   # This job has the key to the cluster, and reads only files that were merged.
   cluster:
+    name: fmp @CLUSTER@ cluster
     if: github.event_name != 'pull_request' && github.ref == 'refs/heads/@BRANCH@'
     runs-on: ${{ vars.FMP_RUNNER || 'ubuntu-latest' }}
     environment: "@CLUSTER@"
