@@ -1,6 +1,6 @@
 //! Runs both pipelines for a simulated cluster.
 
-use std::io::Write as _;
+use std::{fs, io::Write as _};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use flate2::{Compression, write::ZlibEncoder};
@@ -202,6 +202,22 @@ fn the_ssh_agent_ends_with_a_job_that_fails() {
         let mut project = with_stand_ins(host, &programs);
         project.runner.insert("FMP_SSH_KEY".to_owned(), "canary-ssh".to_owned());
         assert_has(&project.run(Event::Night, 3), &["agent -s\nagent -k\n"]);
+    }
+}
+
+#[test]
+fn a_reused_runner_has_only_the_present_host_keys_and_its_own() {
+    for host in [Host::GitHub, Host::GitLab] {
+        let mut project = with_stand_ins(host, &[("fmp", "true")]);
+        let file = project.tree.beside(".ssh/known_hosts");
+        fs::create_dir(project.tree.beside(".ssh")).unwrap();
+        fs::write(&file, "own key").unwrap();
+        for keys in ["old key\nsecond key", "new key", ""] {
+            project.runner.insert("FMP_KNOWN_HOSTS".to_owned(), keys.to_owned());
+            project.run(Event::Night, 0);
+            let expected = format!("own key\n# begin of fmp shop\n{keys}\n# end of fmp shop\n");
+            assert_eq!(fs::read_to_string(&file).unwrap(), expected);
+        }
     }
 }
 

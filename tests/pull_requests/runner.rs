@@ -157,6 +157,8 @@ impl Project {
             context.extend(has_key.then(|| ("secrets.SOPS_AGE_KEY".to_owned(), "canary-key".to_owned())));
             let ssh_key = self.runner.get("FMP_SSH_KEY").filter(|_| has_key);
             context.extend(ssh_key.map(|key| ("secrets.FMP_SSH_KEY".to_owned(), key.clone())));
+            let host_keys = self.runner.get("FMP_KNOWN_HOSTS").filter(|_| has_key);
+            context.extend(host_keys.map(|keys| ("vars.FMP_KNOWN_HOSTS".to_owned(), keys.clone())));
             let steps = job["steps"].as_array().unwrap();
             assert_eq!(steps[0]["with"]["persist-credentials"], false);
             let clone = self.clone_of(commit, &steps[0]["with"]["fetch-depth"].to_string());

@@ -121,9 +121,15 @@ jobs:
             printf '%s\n' "$FMP_SSH_KEY" | ssh-add -
           fi
           unset FMP_SSH_KEY
-          if [ -n "$FMP_KNOWN_HOSTS" ]; then
+          # Replace the host keys of an earlier job on this runner, and keep all other lines.
+          known=~/.ssh/known_hosts begin="# begin of fmp @CLUSTER@" end="# end of fmp @CLUSTER@"
+          if [ -n "$FMP_KNOWN_HOSTS" ] || grep -qsx "$begin" "$known"; then
             mkdir -p ~/.ssh
-            printf '%s\n' "$FMP_KNOWN_HOSTS" >>~/.ssh/known_hosts
+            touch "$known"
+            new=$(mktemp "$known.XXXXXX")
+            awk "/^$begin\$/,/^$end\$/ { next } { print }" "$known" >"$new"
+            printf '%s\n' "$begin" "$FMP_KNOWN_HOSTS" "$end" >>"$new"
+            mv "$new" "$known"
           fi
           # A build of the bundle may rewrite its lock. Only the merged lock was reviewed.
           fmp@OPTIONS@ bundle verify >/dev/null 2>&1 || { fmp@OPTIONS@ bundle build; git restore .; }
