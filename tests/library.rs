@@ -4,6 +4,8 @@
 
 #[path = "library/errors.rs"]
 mod errors;
+#[path = "library/own.rs"]
+mod own;
 #[path = "library/planner.rs"]
 mod planner;
 

@@ -134,16 +134,18 @@ impl Cluster {
         Ok(Connections { links, hosts, world: None, providers, environment, virtual_machines })
     }
 
-    /// The provider for machines, if there is an environment, and those for all else.
+    /// The program's own providers, or else the built-in one. Machines go to the environment, unless one of these claims them.
     fn providers(
         &self,
         environment: Option<&Arc<dyn fmp_exec::Environment>>,
         built_in: Arc<dyn Provider>,
     ) -> Vec<Arc<dyn Provider>> {
-        let is_wanted = self.own.providers.is_none() || self.own.environment.is_some();
+        let others = self.own.providers.clone().unwrap_or_else(|| vec![built_in]);
+        let mut subjects = self.spec.nodes.keys().cloned().map(Subject::Machine);
+        let is_claimed = subjects.any(|machine| others.iter().any(|provider| provider.claims(&machine)));
         let machines =
-            environment.filter(|_| is_wanted).map(|machines| Arc::new(MachineProvider::new(machines.clone())) as _);
-        machines.into_iter().chain(self.own.providers.clone().unwrap_or_else(|| vec![built_in])).collect()
+            environment.filter(|_| !is_claimed).map(|machines| Arc::new(MachineProvider::new(machines.clone())) as _);
+        machines.into_iter().chain(others).collect()
     }
 
     /// The BMCs of existing servers, if `cluster.toml` names any.
