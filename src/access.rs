@@ -21,7 +21,7 @@ use miette::{IntoDiagnostic, miette};
 use serde::Serialize;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use crate::{Cluster, Connections, ErrorKind, Files, Result};
+use crate::{Cluster, Connections, ErrorKind, Files, Result, error::WithKind as _};
 
 /// Hours for which a client certificate is valid: one working day, so that a leaked certificate is soon worthless.
 const CERTIFICATE_HOURS: u32 = 8;
@@ -47,7 +47,7 @@ pub async fn kubeconfig(cluster: &Cluster, login: Login<'_>) -> Result<Secret> {
     let hours = if matches!(login, Login::Embedded) { EMBEDDED_HOURS } else { CERTIFICATE_HOURS };
     let Signed { credential, trusted } = sign_certificate(cluster, hours).await?;
     let user = match login {
-        Login::Program(program) => user_with_command(program, &cluster.files)?,
+        Login::Program(program) => user_with_command(program, &cluster.files).kind(ErrorKind::Input)?,
         Login::Embedded => user_with_certificate(&credential)?,
     };
     Ok(Secret::new(kubeconfig_text(&cluster.spec, &trusted, &user).into_bytes()))

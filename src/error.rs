@@ -64,7 +64,7 @@ pub enum ErrorKind {
     /// The cluster or the bucket does not have what was asked for.
     NotFound,
     /// This cluster can't do it: it is simulated, has no section for it in `cluster.toml`, was opened without its manifests, or
-    /// has no provider for it.
+    /// has no provider for it; or the simulator can't copy it.
     Unsupported,
     /// Any other error. A later release may give it another kind, so match it with `_`.
     Other,

@@ -11,7 +11,7 @@ use fmp_sim::{
 };
 use miette::{IntoDiagnostic as _, miette};
 
-use crate::{Cluster, Error, Result, observe::QuestionSet};
+use crate::{Cluster, Error, ErrorKind, Result, error::WithKind as _, observe::QuestionSet};
 
 /// The result of [`rehearse`].
 #[derive(Debug)]
@@ -31,14 +31,15 @@ pub struct Rehearsal {
 pub async fn rehearse(cluster: &Cluster, seeds: Range<u64>) -> Result<Rehearsal> {
     cluster.check_credentials()?;
     let observed = cluster.observe(QuestionSet::Workloads).await?;
-    let case = Case::new(cluster.spec.clone(), Arc::new(cluster.lock.clone())).into_diagnostic()?;
+    let case =
+        Case::new(cluster.spec.clone(), Arc::new(cluster.lock.clone())).into_diagnostic().kind(ErrorKind::Bundle)?;
     let case = Arc::new(case.keeping(cluster.unread_files()?.clone()).with_checkout(cluster.checkout(&observed)));
     let plan = case.plan_in_detail(&observed).map_err(|cause| Error::no_plan(&cause))?;
     if plan.standing() != Standing::Steps {
         return Ok(Rehearsal { plan, report: None });
     }
-    let world = case.mirror_in_detail(&observed, Pace::Measured).into_diagnostic()?;
-    check_copy(&plan, &case, &world)?;
+    let world = case.mirror_in_detail(&observed, Pace::Measured).into_diagnostic().kind(ErrorKind::Unsupported)?;
+    check_copy(&plan, &case, &world).kind(ErrorKind::Unsupported)?;
     let mut report = rehearse_in_parallel(&case, &world, &seeds)?;
     if let Some(why) = reason_for_unknown_pods(&observed) {
         cluster.note(&format!("the copy has no pods, since the pods of the cluster could not be listed: {why}"));
@@ -80,15 +81,15 @@ fn check_copy(plan: &Plan, case: &Case, world: &World) -> miette::Result<()> {
 }
 
 /// Divides the runs among all processors.
-fn rehearse_in_parallel(case: &Arc<Case>, world: &World, seeds: &Range<u64>) -> miette::Result<Report> {
+fn rehearse_in_parallel(case: &Arc<Case>, world: &World, seeds: &Range<u64>) -> Result<Report> {
     let runs = seeds.end.saturating_sub(seeds.start);
     let parts = thread::available_parallelism().map_or(1, |parts| parts.get() as u64).min(runs.max(1));
     let ends: Vec<u64> = (0..=parts).map(|part| seeds.start + runs * part / parts).collect();
-    let calm = &rehearsal::calm(case, world).into_diagnostic()?;
+    let calm = &rehearsal::calm(case, world).into_diagnostic().kind(ErrorKind::Unsupported)?;
     let reports: Vec<Report> = thread::scope(|scope| {
         let play = |seeds: Range<u64>| scope.spawn(move || rehearsal::rehearse(case, world, calm, seeds));
         let parts: Vec<_> = ends.windows(2).map(|ends| play(ends[0]..ends[1])).collect();
         parts.into_iter().map(|part| part.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
     });
-    reports.into_iter().reduce(Report::and).ok_or_else(|| miette!("`--runs` must be at least 1"))
+    reports.into_iter().reduce(Report::and).ok_or_else(|| miette!("`--runs` must be at least 1")).kind(ErrorKind::Input)
 }

@@ -52,7 +52,7 @@ pub async fn verify(cluster: &Cluster, file: &Path, identity: &Path) -> Result<V
             *counts.entry(key.split('/').next().unwrap_or_default().to_owned()).or_default() += 1;
             counts
         }),
-        None => trial::count_objects(cluster, &backup).await?,
+        None => trial::count_objects(cluster, &backup).await.kind(ErrorKind::Input)?,
     };
     Ok(Verified { description: backup.description, objects })
 }

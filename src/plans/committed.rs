@@ -5,7 +5,7 @@ use std::path::Path;
 use fmp_core::{applied::AppliedFile, observed::Observation};
 use fmp_plan::{Plan, plan::FORMAT, render, verdict::Checkout};
 
-use crate::{Cluster, Error, Result, cluster::text::read};
+use crate::{Cluster, Error, ErrorKind, Result, cluster::text::read, error::WithKind as _};
 
 /// Compares a plan with the committed text in the file `path`. Returns the difference as a unified diff, or `None` if the text is
 /// up to date.
@@ -18,7 +18,7 @@ pub fn compare_with_file(
     plan: &Plan,
     path: &Path,
 ) -> Result<Option<String>> {
-    compare_with_text(cluster, observed, plan, path, &read(path)?)
+    compare_with_text(cluster, observed, plan, path, &read(path).kind(ErrorKind::Input)?)
 }
 
 /// Like [`compare_with_file`], for the `text` of a file that was read already.

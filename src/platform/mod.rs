@@ -88,7 +88,7 @@ pub fn pack(folder: &Path, to: &Path, decisions: &Decisions) -> Result<Report> {
     report.images = images.keys().cloned().collect();
     if report.is_complete() {
         let new = scratch.path().join("archive");
-        write::archive(&new, &described, &images)?;
+        write::archive(&new, &described, &images).kind(ErrorKind::Io)?;
         std::fs::rename(&new, to).into_diagnostic().wrap_err_with(unwritten).kind(ErrorKind::Io)?;
     }
     Ok(report)

@@ -39,7 +39,9 @@ async fn what_a_cluster_lacks_gives_the_kind() {
     check(fmp::restore::open(&cluster, &files.file, None).await, ErrorKind::Input);
     check(fmp::access::kubeconfig(&cluster, Login::Embedded).await, ErrorKind::Unsupported);
     check(fmp::destroy(files.clone(), "another", |_| {}).await, ErrorKind::Refused);
-    let (_, planned) = cluster.observe_and_plan(QuestionSet::Plan).await.unwrap();
+    let (observed, planned) = cluster.observe_and_plan(QuestionSet::Plan).await.unwrap();
+    let missing = folder.path().join("plan.txt");
+    check(fmp::plans::compare_with_file(&cluster, &observed, &planned.plan, &missing), ErrorKind::Input);
     check(fmp::plans::save(&planned.plan, &files.file.join("plan.json")), ErrorKind::Io);
 
     fs::write(files.lock_path(), cluster.lock().render()).unwrap();
