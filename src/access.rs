@@ -6,17 +6,18 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
+#[doc(inline)]
+pub use fmp_core::Secret;
 use fmp_core::{
-    NodeName, Secret,
+    NodeName,
     paths::ADMIN_CERTIFICATE,
     resource::{Authorities, Authority as Which},
     spec::Spec,
     tree::Tree,
 };
-use fmp_providers::{
-    pki::{Authority, ClientCredential, client_credential, inspect},
-    transport::{Input, Output},
-};
+use fmp_providers::pki::{Authority, ClientCredential, client_credential, inspect};
+#[doc(inline)]
+pub use fmp_providers::transport::{Input, Output};
 use miette::{IntoDiagnostic, miette};
 use serde::Serialize;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
@@ -43,6 +44,17 @@ pub enum Login<'a> {
 ///
 /// # Errors
 /// The authority of the cluster can't be read from any main.
+///
+/// # Example
+/// ```no_run
+/// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
+/// use fmp::access::{Login, kubeconfig};
+///
+/// let cluster = fmp::Cluster::open_machines("cluster.toml")?;
+/// let config = kubeconfig(&cluster, Login::Program("/usr/local/bin/fmp".as_ref())).await?;
+/// std::fs::write("kubeconfig", config.expose())?;
+/// # Ok(()) }
+/// ```
 pub async fn kubeconfig(cluster: &Cluster, login: Login<'_>) -> Result<Secret> {
     let hours = if matches!(login, Login::Embedded) { EMBEDDED_HOURS } else { CERTIFICATE_HOURS };
     let Signed { credential, trusted } = sign_certificate(cluster, hours).await?;
@@ -57,6 +69,7 @@ pub async fn kubeconfig(cluster: &Cluster, login: Login<'_>) -> Result<Secret> {
 ///
 /// # Errors
 /// The authority of the cluster can't be read from any main.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub async fn exec_credential(cluster: &Cluster) -> Result<Secret> {
     #[derive(Serialize)]
     #[serde(rename_all = "camelCase")]
@@ -92,6 +105,18 @@ pub async fn exec_credential(cluster: &Cluster) -> Result<Secret> {
 ///
 /// # Errors
 /// No main answers, or the connection broke while kubectl was running.
+///
+/// # Example
+/// ```no_run
+/// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
+/// use fmp::access::{Input, kubectl};
+///
+/// let cluster = fmp::Cluster::open_machines("cluster.toml")?;
+/// let output = kubectl(&cluster, &["get", "nodes"], || Input::Empty).await?;
+/// assert!(output.success());
+/// print!("{}", output.text());
+/// # Ok(()) }
+/// ```
 pub async fn kubectl(cluster: &Cluster, args: &[&str], stdin: impl Fn() -> Input) -> Result<Output> {
     let connections = cluster.real_hosts()?;
     // Without this variable, kubectl would leave a cache in the home directory on the main.

@@ -40,6 +40,18 @@ impl Checked {
 ///
 /// # Errors
 /// The cluster can't be observed.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("platform")]
+/// let cluster = fmp::Cluster::open("cluster.toml")?;
+/// let checked = fmp::check(&cluster).await?;
+/// for finding in &checked.findings {
+///     println!("{}: {}; {}", finding.subject, finding.message, finding.fix);
+/// }
+/// assert_eq!(checked.errors(), 0);
+/// # Ok(()) }
+/// ```
 pub async fn check(cluster: &Cluster) -> Result<Checked> {
     let mut result = Checked { findings: check_hypervisors(cluster).await?, ..Checked::default() };
     let observed = cluster.observe(QuestionSet::Requirements).await?;

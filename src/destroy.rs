@@ -21,6 +21,14 @@ use crate::{Cluster, ErrorKind, Files, Message, Result, apply::lease_of, error::
 ///
 /// # Errors
 /// `cluster.toml` has another name, or a host could not be cleaned. `listener` gets a note for each such host.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("leaving")]
+/// fmp::destroy("cluster.toml", "leaving", |message| println!("{message:?}")).await?;
+/// assert!(fmp::check(&fmp::Cluster::open("cluster.toml")?).await?.checked.is_empty());
+/// # Ok(()) }
+/// ```
 pub async fn destroy(
     files: impl Into<Files>,
     name: &str,

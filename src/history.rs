@@ -40,6 +40,16 @@ pub struct Entry {
 ///
 /// # Errors
 /// The API does not answer, or the cluster has no record.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("platform")]
+/// let cluster = fmp::Cluster::open_machines("cluster.toml")?;
+/// for entry in fmp::history(&cluster).await?.entries {
+///     println!("{}: {} applied {}", entry.time, entry.user, entry.digest);
+/// }
+/// # Ok(()) }
+/// ```
 pub async fn history(cluster: &Cluster) -> Result<History> {
     let observed = observe(cluster).await?;
     if let Fact::Unknown(why) = &observed.api {

@@ -16,6 +16,7 @@ use fmp_exec::{
     provider::{BackupQuestion, HealthQuestion, NameQuestion},
 };
 use fmp_plan::{HopPlan, Planner};
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub use fmp_providers::driver::{observe, observe_in_detail};
 
 /// The port of every DNS server.
@@ -41,6 +42,7 @@ pub enum QuestionSet {
 ///
 /// # Errors
 /// The bundle lacks a program or an image that the cluster needs.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub fn questions(spec: &Spec, lock: &Lock) -> Result<Questions, role::LowerError> {
     ask::questions_on_route(spec, &Route::new(spec, lock)?)
 }
@@ -49,6 +51,7 @@ pub fn questions(spec: &Spec, lock: &Lock) -> Result<Questions, role::LowerError
 /// keep pods from working. A host needs a tenth of a
 /// second for the answers. That is too much for every plan, so these questions are asked only before the first change on a
 /// host, and before an upgrade.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub fn add_requirements(questions: &mut Questions, spec: &Spec) {
     questions.network_policies = !spec.network.mode.may_enforce_policies();
     for (name, node) in &spec.nodes {
@@ -65,11 +68,13 @@ pub fn add_requirements(questions: &mut Questions, spec: &Spec) {
 
 /// Asks the API whether it would accept the user's manifests that differ from their objects, and adds its answers to `observed`. Sends
 /// nothing if all of them are in sync.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub async fn add_dry_runs(providers: &[Arc<dyn Provider>], spec: &Spec, observed: &mut Observation) {
     try_objects(providers, &fmp_plan::dry_run::candidates(spec, observed), observed).await;
 }
 
 /// Like [`add_dry_runs`], for the next plan on a route, and with the objects of FMP's components.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub async fn add_dry_runs_on_route(
     providers: &[Arc<dyn Provider>],
     spec: &Spec,
@@ -127,6 +132,7 @@ pub(crate) async fn plan(
 }
 
 /// The old name of [`add_health`].
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 #[deprecated(note = "it is called `add_health` now")]
 pub fn add_ailments(questions: &mut Questions, spec: &Spec) {
     add_health(questions, spec);
@@ -134,6 +140,7 @@ pub fn add_ailments(questions: &mut Questions, spec: &Spec) {
 
 /// Adds the questions that only `fmp doctor` needs: about the health of hosts, pods that do not run, leases, disruption budgets
 /// and DNS.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub fn add_health(questions: &mut Questions, spec: &Spec) {
     questions.besides = ExtraQuestions::Ailments;
     for (name, node) in &spec.nodes {

@@ -4,11 +4,9 @@ use std::{ops::Range, sync::Arc, thread};
 
 use fmp_core::observed::{Fact, Observed};
 use fmp_plan::{Plan, Standing};
-use fmp_sim::{
-    Case, World,
-    rehearsal::{self, Report},
-    world::Pace,
-};
+#[doc(inline)]
+pub use fmp_sim::rehearsal::{Calm, Found, Report};
+use fmp_sim::{Case, World, rehearsal, world::Pace};
 use miette::{IntoDiagnostic as _, miette};
 
 use crate::{Cluster, Error, ErrorKind, Result, error::WithKind as _, observe::QuestionSet};
@@ -28,6 +26,16 @@ pub struct Rehearsal {
 ///
 /// # Errors
 /// No plan can be made, or the simulator can't copy the cluster exactly.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("leaving")]
+/// let cluster = fmp::Cluster::open("cluster.toml")?;
+/// let report = fmp::rehearse(&cluster, 0..2).await?.report.expect("the plan has steps");
+/// println!("{} of {} runs with faults ended in sync", report.converged, report.runs);
+/// assert!(report.violations.is_empty());
+/// # Ok(()) }
+/// ```
 pub async fn rehearse(cluster: &Cluster, seeds: Range<u64>) -> Result<Rehearsal> {
     cluster.check_credentials()?;
     let observed = cluster.observe(QuestionSet::Workloads).await?;
@@ -38,7 +46,7 @@ pub async fn rehearse(cluster: &Cluster, seeds: Range<u64>) -> Result<Rehearsal>
     if plan.standing() != Standing::Steps {
         return Ok(Rehearsal { plan, report: None });
     }
-    let world = case.mirror_in_detail(&observed, Pace::Measured).into_diagnostic().kind(ErrorKind::Unsupported)?;
+    let world = case.mirror_in_detail(&observed, Pace::Measured).into_diagnostic().kind(ErrorKind::Bundle)?;
     check_copy(&plan, &case, &world).kind(ErrorKind::Unsupported)?;
     let mut report = rehearse_in_parallel(&case, &world, &seeds)?;
     if let Some(why) = reason_for_unknown_pods(&observed) {

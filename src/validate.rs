@@ -11,6 +11,15 @@ use crate::{Cluster, Files, Result, platform};
 ///
 /// # Errors
 /// A file can't be read or has mistakes, or the bundle lacks a program or an image.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("platform")]
+/// for finding in fmp::validate(&fmp::Files::from("cluster.toml"))? {
+///     println!("{}: {}; {}", finding.subject, finding.message, finding.fix);
+/// }
+/// # Ok(()) }
+/// ```
 pub fn validate(files: &Files) -> Result<Vec<Finding>> {
     let cluster = Cluster::open(files.without_secrets())?;
     cluster.questions()?;

@@ -85,6 +85,16 @@ impl<F: FnMut(&Check)> Checks<F> {
 ///
 /// # Errors
 /// The cluster can't be observed, or no plan can be made.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("platform")]
+/// let cluster = fmp::Cluster::open("cluster.toml")?;
+/// let options = fmp::accept::Options::default();
+/// let report = fmp::accept(&cluster, &options, |check| println!("{}: {}", check.name, check.summary)).await?;
+/// report.save("acceptance.md".as_ref(), "acceptance.json".as_ref())?;
+/// # Ok(()) }
+/// ```
 pub async fn accept(cluster: &Cluster, options: &Options, on_check: impl FnMut(&Check)) -> Result<Report> {
     cluster.check_credentials()?;
     if let Some(key) = options.identity.as_ref().filter(|key| !key.exists()) {

@@ -1,7 +1,7 @@
 //! Brings a cluster into sync: observes, plans, takes the lease and carries out the plan, until no change is left.
 //!
-//! This module connects the state machine of a run, [`fmp_exec::run::Run`], with providers. Read [`apply`] first.
-//! For a [`Cluster`], [`prepare()`] adds the checks and the record of `fmp apply`.
+//! For a [`Cluster`], begin at [`prepare()`]: it makes the checks of `fmp apply`. [`apply()`] needs no files, and trusts the
+//! specification that it gets. Both connect the state machine of a run, `fmp_exec::run::Run`, with providers.
 
 mod drive;
 mod error;
@@ -23,18 +23,28 @@ use fmp_core::{
     observed::Observed,
     spec::Spec,
 };
-pub use fmp_exec::run::{Approval, RoundResult, RunEnd, RunNews};
+#[doc(inline)]
+pub use fmp_exec::{
+    FailureSummary, Limits, Millis, Outcome, PlanError, Progress,
+    lease::Refused,
+    outcome::{FailedStep, FlightStage, InFlight, NotBegun, StaleStep, WhyNot},
+    progress::News,
+    run::{Approval, RoundResult, RunEnd, RunNews},
+};
 use fmp_exec::{
     Provider,
     lease::{
-        LeaseRecord, Refused,
+        LeaseRecord,
         client::{HolderState, LeaseClient},
     },
     run,
 };
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub use fmp_plan::verdict::unfit;
 use fmp_plan::{Plan, Planner, Standing};
 use fmp_providers::driver::{self, lease::Lease};
+#[doc(inline)]
+pub use fmp_providers::driver::{DriveError, Report as PlanReport};
 use interrupts::Interrupts;
 pub use options::{Event, NewerFiles, Options};
 pub use prepare::{Prepared, Refusal, prepare};
@@ -47,6 +57,16 @@ use crate::{Cluster, observe};
 ///
 /// # Errors
 /// Fails if the last round did not start. The error says why, and this round changed nothing.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("new")]
+/// # let cluster = fmp::Cluster::open("cluster.toml")?;
+/// # let (spec, lock, providers) = (cluster.spec(), cluster.lock(), &cluster.connections()?.providers);
+/// let report = fmp::apply(spec, lock, providers, fmp::apply::Options::default()).await?;
+/// assert!(report.is_in_sync());
+/// # Ok(()) }
+/// ```
 pub async fn apply(
     spec: &Spec,
     lock: &Lock,
@@ -86,6 +106,7 @@ impl Report {
 
 /// The problems that only a trial on new hosts shows: connections that a firewall blocks, and security software that does not
 /// let the hosts run FMP's programs. Nothing of the trial stays on the hosts.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub async fn try_out(spec: &Spec, observed: &Observed, providers: &[Arc<dyn Provider>]) -> Vec<Finding> {
     let trials = check::trials(spec, observed);
     if trials == Trials::default() {
@@ -103,6 +124,7 @@ pub async fn try_out(spec: &Spec, observed: &Observed, providers: &[Arc<dyn Prov
 ///
 /// # Errors
 /// Fails if another run holds the lease, if too few mains answer, or if no provider can store the lease.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub async fn take_lease(
     spec: &Spec,
     observed: &Observed,
@@ -120,6 +142,7 @@ pub(crate) async fn lease_of(cluster: &Cluster, observed: &Observed) -> crate::R
 }
 
 /// Says in one sentence that this run has taken the lease of a dead run.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub fn describe_takeover(LeaseRecord { holder, pid, epoch, .. }: &LeaseRecord) -> String {
     format!("the earlier run of {holder} (process {pid}, epoch {epoch}) has died; this run takes over")
 }

@@ -79,6 +79,24 @@ pub struct Prepared<'a> {
 ///
 /// # Errors
 /// The credentials can't be read, or no plan can be made.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("new")]
+/// use fmp::apply::{Event, Options, prepare};
+///
+/// let cluster = fmp::Cluster::open("cluster.toml")?;
+/// let saved = fmp::plans::read("plan.json".as_ref())?; // from `fmp plan --out`
+/// // The first `?` is for errors, the second for a refusal.
+/// let prepared = prepare(&cluster, Some(saved)).await??;
+/// let options = Options::new(|event| {
+///     if let Event::CarriedOut(plan) = event {
+///         println!("{} steps are done", plan.outcome.done.len());
+///     }
+/// });
+/// assert!(prepared.carry_out(options).await?.is_in_sync());
+/// # Ok(()) }
+/// ```
 pub async fn prepare(cluster: &Cluster, saved: Option<Plan>) -> Result<Result<Prepared<'_>, Refusal>> {
     if let Some(refusal) = saved.as_ref().and_then(Refusal::if_invalid) {
         return Ok(Err(refusal));

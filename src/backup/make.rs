@@ -39,6 +39,16 @@ pub struct Saved {
 ///
 /// # Errors
 /// `cluster.toml` has no section `[backup]`, no main could make a backup, or the copy failed.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("settings-2")]
+/// let cluster = fmp::Cluster::open_machines("cluster.toml")?;
+/// let saved = fmp::backup(&cluster, "backups").await?;
+/// println!("{} has {} keys", saved.path.display(), saved.keys);
+/// assert!(saved.path.exists());
+/// # Ok(()) }
+/// ```
 pub async fn backup(cluster: &Cluster, to: impl AsRef<Path>) -> Result<Saved> {
     if cluster.spec.backup.is_none() {
         let help =

@@ -21,10 +21,13 @@ use std::{
 pub(crate) use archive::OpenBackup;
 use fmp_core::backup::Backup;
 use mains::Mains;
-pub use make::{Saved, backup, storage_note};
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
+pub use make::storage_note;
+pub use make::{Saved, backup};
 pub(crate) use simulated::open as open_simulated;
 pub(crate) use storage::found;
 pub use storage::{Listed, list};
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub use workspace::remove_abandoned;
 
 use crate::{Cluster, ErrorKind, Result, error::WithKind as _};
@@ -44,6 +47,16 @@ pub struct Verified {
 ///
 /// # Errors
 /// The key does not fit; or the backup is damaged, incomplete, or that of another cluster.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("settings-2")]
+/// let cluster = fmp::Cluster::open("cluster.toml")?;
+/// # fmp::backup(&cluster, "backups").await?;
+/// let verified = fmp::backup::verify(&cluster, "storage:latest".as_ref(), "key.txt".as_ref()).await?;
+/// assert!(verified.objects["ClusterRole"] > 0);
+/// # Ok(()) }
+/// ```
 pub async fn verify(cluster: &Cluster, file: &Path, identity: &Path) -> Result<Verified> {
     let backup =
         OpenBackup::open(cluster, &found(cluster, file).await?.path(), identity).await.kind(ErrorKind::Input)?;

@@ -56,6 +56,16 @@ pub struct Listed {
 ///
 /// # Errors
 /// `cluster.toml` has no section `[backup.storage]`, or the storage does not answer.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("settings-2")]
+/// let cluster = fmp::Cluster::open_machines("cluster.toml")?;
+/// # fmp::backup(&cluster, "backups").await?;
+/// let newest = fmp::backup::list(&cluster).await?.pop().expect("the bucket has a backup");
+/// println!("{} has {} bytes", newest.name, newest.bytes);
+/// # Ok(()) }
+/// ```
 pub async fn list(cluster: &Cluster) -> Result<Vec<Listed>> {
     if cluster.is_simulated() {
         return simulated::list(cluster);

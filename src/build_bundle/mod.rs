@@ -9,10 +9,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use fmp_bundle::{
-    Manifest, Progress, Selection, Tools, Transfer,
-    lock::{self, SourceKind},
-};
+use fmp_bundle::{Manifest, Selection, Tools, lock};
+#[doc(inline)]
+pub use fmp_bundle::{Progress, Stage, Transfer, lock::SourceKind};
 use fmp_core::{KubeVersion, bundle::Lock, host_program, role, spec::Spec};
 use miette::IntoDiagnostic as _;
 
@@ -58,6 +57,16 @@ pub enum Event {
 ///
 /// # Errors
 /// A file can't be downloaded, built or stored. An existing lock then stays as it is.
+///
+/// # Example
+/// ```no_run
+/// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
+/// let files = fmp::Files::from("cluster.toml");
+/// let options = fmp::build_bundle::Options::default();
+/// let lock = fmp::build_bundle(&files, Some(&files.read_spec()?), &options, &|event| eprintln!("{event:?}"))?;
+/// println!("the bundle is {}", lock.digest());
+/// # Ok(()) }
+/// ```
 pub fn build_bundle(
     files: &Files,
     spec: Option<&Spec>,

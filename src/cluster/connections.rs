@@ -27,10 +27,13 @@ type Links = BTreeMap<NodeName, Arc<dyn Transport>>;
 #[non_exhaustive]
 pub struct Connections {
     /// A connection to each host. It is established when it is first used.
+    #[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
     pub links: Links,
     /// The provider that observes and changes the hosts.
+    #[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
     pub hosts: Arc<HostProvider>,
     /// The state of a simulated cluster, which has no hosts.
+    #[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
     pub world: Option<Arc<SimWorld>>,
     /// All providers of the cluster.
     pub providers: Vec<Arc<dyn Provider>>,

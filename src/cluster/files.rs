@@ -106,6 +106,7 @@ impl Files {
     ///
     /// # Errors
     /// The folder can't be created, or there is no home directory for the default folder.
+    #[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
     pub fn open_store(&self) -> Result<Store> {
         let path = self.store.clone().or_else(default_store).ok_or_else(|| {
             miette!(help = "name a folder with `--store`", "there is no home directory in which to keep the bundle")

@@ -50,6 +50,21 @@ pub enum Message<'a> {
 }
 
 /// A cluster and everything that belongs to it on this computer. The files are read once, when the cluster is opened.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("new")]
+/// use fmp::{Cluster, Files, Message};
+///
+/// let mut files = Files::from("cluster.toml");
+/// files.store = Some("store".into());
+/// let cluster = Cluster::open(files)?.without_prompts().on_message(|message| match message {
+///     Message::Progress(line) => println!("{line}"),
+///     Message::Note(line) => eprintln!("{line}"),
+/// });
+/// assert_eq!(cluster.spec().name, "small");
+/// # Ok(()) }
+/// ```
 pub struct Cluster {
     pub(crate) files: Files,
     pub(crate) spec: Spec,
@@ -173,6 +188,19 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails like [`observe`](Self::observe) and [`plan`](Self::plan).
+    ///
+    /// # Example
+    /// ```
+    #[doc = in_folder!("leaving")]
+    /// use fmp::{observe::QuestionSet, planner::{Standing, render}};
+    ///
+    /// let cluster = fmp::Cluster::open("cluster.toml")?;
+    /// let (observed, planned) = cluster.observe_and_plan(QuestionSet::Plan).await?;
+    /// print!("{}{}", render::text(&planned.plan), planned.verdict);
+    /// assert_eq!(planned.standing(), Standing::Steps);
+    /// assert_eq!(cluster.plan_hop(&observed)?, planned);
+    /// # Ok(()) }
+    /// ```
     pub async fn observe_and_plan(&self, set: QuestionSet) -> Result<(Observation, HopPlan)> {
         let (providers, questions) = (&self.connections()?.providers, self.questions_of(set)?);
         let planner = self.planner()?;
@@ -208,6 +236,16 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails like [`plan`](Self::plan).
+    ///
+    /// # Example
+    /// ```
+    #[doc = in_folder!("leaving")]
+    /// let cluster = fmp::Cluster::open("cluster.toml")?;
+    /// let observed = fmp::plans::read_observation("observed.json".as_ref())?; // from `fmp observe`
+    /// let planned = cluster.plan_hop(&observed)?;
+    /// assert!(planned.plan.steps.iter().any(|step| step.id.as_str() == "work-3/retire/drain"));
+    /// # Ok(()) }
+    /// ```
     pub fn plan_hop(&self, observed: &Observation) -> Result<HopPlan> {
         Ok(self.planner()?.with_checkout(self.checkout(observed)).plan(observed)?)
     }

@@ -11,7 +11,8 @@ use fmp_core::{
     Severity,
     observed::{Fact, Observation},
 };
-pub use fmp_plan::doctor::{Kind, Problem};
+#[doc(inline)]
+pub use fmp_plan::doctor::{Fix, Kind, Problem};
 use fmp_plan::{Plan, doctor::diagnose_in_detail};
 
 use crate::{Cluster, Result, observe::QuestionSet};
@@ -34,6 +35,18 @@ pub struct Diagnosis {
 ///
 /// # Errors
 /// The cluster can't be observed, or no plan can be made.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("replaced")]
+/// let cluster = fmp::Cluster::open("cluster.toml")?;
+/// let diagnosis = fmp::doctor(&cluster).await?;
+/// for problem in &diagnosis.problems {
+///     println!("{}: {}; {}", problem.subject, problem.what, problem.fix);
+/// }
+/// assert!(diagnosis.errors() > 0);
+/// # Ok(()) }
+/// ```
 pub async fn doctor(cluster: &Cluster) -> Result<Diagnosis> {
     let observed = cluster.observe(QuestionSet::Health).await?;
     let plan = cluster.plan(&observed)?;

@@ -64,6 +64,15 @@ impl Imported {
 /// # Errors
 /// The input has none of the three formats, lists no node, or has a value that `cluster.toml` does not take. The file stays as it
 /// is then.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("new")]
+/// let sheet = "name,role,address\nwork-2,work,198.18.0.22\n";
+/// let imported = fmp::import(&fmp::Files::from("cluster.toml"), "machines.csv", sheet.as_bytes())?;
+/// assert_eq!(imported.added[0].as_str(), "work-2");
+/// # Ok(()) }
+/// ```
 pub fn import(files: &Files, name: &str, input: impl Read) -> Result<Imported> {
     let inventory = read(input).wrap_err_with(|| format!("{name} can't be imported")).kind(ErrorKind::Input)?;
     let (file, before, profiles) = files.read_cluster_file().kind(ErrorKind::Config)?;

@@ -64,6 +64,17 @@ pub enum Schema {
 ///
 /// # Errors
 /// `cluster.toml` exists already, or a file can't be written.
+///
+/// # Example
+/// ```
+#[doc = in_folder!()]
+/// use fmp::{Cluster, Files, core::spec::Environment, init::Purpose};
+///
+/// let files = Files::from("cluster.toml");
+/// fmp::init(&files, Environment::Sim, Purpose::General)?;
+/// assert_eq!(Cluster::open(files)?.spec().nodes.len(), 7);
+/// # Ok(()) }
+/// ```
 pub fn init(files: &Files, environment: Environment, purpose: Purpose) -> Result<Schema> {
     write_files(files, environment, None, purpose)
 }

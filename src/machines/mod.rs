@@ -1,6 +1,6 @@
 //! Lists the machines of a cluster, switches them off and on, and deletes them.
 //!
-//! The rules for these changes are in [`fmp_plan::safety`]. This module observes the cluster, follows the rules, and calls the
+//! The rules for these changes are in `fmp_plan::safety`. This module observes the cluster, follows the rules, and calls the
 //! cluster's [`Environment`].
 
 mod list;
@@ -40,6 +40,16 @@ pub enum Outcome {
 ///
 /// # Errors
 /// The cluster can't be observed. A hypervisor or a BMC that does not answer is no error: the state of its machines is unknown.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("platform")]
+/// let cluster = fmp::Cluster::open_machines("cluster.toml")?;
+/// for machine in fmp::machines::list(&cluster).await?.machines {
+///     println!("{} is {:?}", machine.node, machine.state);
+/// }
+/// # Ok(()) }
+/// ```
 pub async fn list(cluster: &Cluster) -> Result<Machines> {
     Ok(Machines::new(&cluster.spec, &observe(cluster).await?))
 }
@@ -49,6 +59,18 @@ pub async fn list(cluster: &Cluster) -> Result<Machines> {
 ///
 /// # Errors
 /// The cluster can't be observed or has no such node, or the hypervisor or the BMC reports an error.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("platform")]
+/// use fmp::machines::{Outcome, switch_off};
+///
+/// let cluster = fmp::Cluster::open_machines("cluster.toml")?;
+/// // The cluster has only one main.
+/// let outcome = switch_off(&cluster, &"main-1".parse()?).await?;
+/// assert!(matches!(outcome, Outcome::Refused(_)));
+/// # Ok(()) }
+/// ```
 pub async fn switch_off(cluster: &Cluster, node: &NodeName) -> Result<Outcome> {
     let environment = environment_of(cluster)?;
     change_alone(cluster, node, Checkout::Unknown, safety::permit_switch_off, || environment.power(node, Power::Off))
@@ -59,6 +81,18 @@ pub async fn switch_off(cluster: &Cluster, node: &NodeName) -> Result<Outcome> {
 ///
 /// # Errors
 /// Fails like [`switch_off`].
+///
+/// # Example
+/// ```
+#[doc = in_folder!("platform")]
+/// use fmp::machines::{Outcome, switch_on};
+///
+/// let cluster = fmp::Cluster::open_machines("cluster.toml")?;
+/// if let Outcome::Refused(why) = switch_on(&cluster, &"work-1".parse()?).await? {
+///     eprintln!("{why}");
+/// }
+/// # Ok(()) }
+/// ```
 pub async fn switch_on(cluster: &Cluster, node: &NodeName) -> Result<Outcome> {
     let environment = environment_of(cluster)?;
     match safety::permit_switch_on(&cluster.spec, &observe_node(cluster, node).await?, node) {
@@ -72,6 +106,18 @@ pub async fn switch_on(cluster: &Cluster, node: &NodeName) -> Result<Outcome> {
 ///
 /// # Errors
 /// Fails like [`switch_off`].
+///
+/// # Example
+/// ```
+#[doc = in_folder!("platform")]
+/// use fmp::machines::{Outcome, delete};
+///
+/// let cluster = fmp::Cluster::open_machines("cluster.toml")?;
+/// // The node has not left the cluster.
+/// let outcome = delete(&cluster, &"work-1".parse()?).await?;
+/// assert!(matches!(outcome, Outcome::Refused(_)));
+/// # Ok(()) }
+/// ```
 pub async fn delete(cluster: &Cluster, node: &NodeName) -> Result<Outcome> {
     let environment = environment_of(cluster)?;
     change_alone(cluster, node, Checkout::Current, safety::permit_deletion, || environment.delete(node)).await

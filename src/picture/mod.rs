@@ -12,6 +12,15 @@ use fmp_core::{
 const MAX_BOXES: usize = 7;
 
 /// The picture as SVG. It has its own background, so it can be read on a dark page too.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("new")]
+/// let spec = fmp::Files::from("cluster.toml").read_spec_of_machines()?;
+/// std::fs::write("cluster.svg", fmp::picture::svg(&spec))?;
+/// assert!(fmp::picture::mermaid(&spec).starts_with("flowchart"));
+/// # Ok(()) }
+/// ```
 pub fn svg(spec: &Spec) -> String {
     svg::draw(&Picture::of(spec))
 }

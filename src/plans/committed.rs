@@ -12,6 +12,16 @@ use crate::{Cluster, Error, ErrorKind, Result, cluster::text::read, error::WithK
 ///
 /// # Errors
 /// The file can't be read.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("new")]
+/// let cluster = fmp::Cluster::open("cluster.toml")?;
+/// let (observed, planned) = cluster.observe_and_plan(fmp::observe::QuestionSet::Plan).await?;
+/// let difference = fmp::plans::compare_with_file(&cluster, &observed, &planned.plan, "plan.txt".as_ref())?;
+/// assert_eq!(difference, None);
+/// # Ok(()) }
+/// ```
 pub fn compare_with_file(
     cluster: &Cluster,
     observed: &Observation,

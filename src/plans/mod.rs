@@ -50,6 +50,16 @@ pub fn format(cluster: &Cluster) -> u32 {
 ///
 /// # Errors
 /// The file can't be written. An existing file then stays as it is.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("leaving")]
+/// let cluster = fmp::Cluster::open("cluster.toml")?;
+/// let (_, planned) = cluster.observe_and_plan(fmp::observe::QuestionSet::Plan).await?;
+/// fmp::plans::save(&planned.plan, "plan.json".as_ref())?;
+/// assert_eq!(fmp::plans::read("plan.json".as_ref())?.steps.len(), planned.plan.steps.len());
+/// # Ok(()) }
+/// ```
 pub fn save(plan: &Plan, path: &Path) -> Result<()> {
     replace_file(path, Some(PRIVATE_MODE), |out| codec::write(plan, out)).kind(ErrorKind::Io)
 }
@@ -81,11 +91,22 @@ pub fn context(cluster: &Cluster, observed: &Observation, plan: &Plan) -> TextCo
 }
 
 /// The plan as Markdown for a pull request, with its verdict, its [`context`] and a chart of what runs when.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("leaving")]
+/// let cluster = fmp::Cluster::open("cluster.toml")?;
+/// let (observed, planned) = cluster.observe_and_plan(fmp::observe::QuestionSet::Plan).await?;
+/// let comment = fmp::plans::review(&cluster, &observed, &planned);
+/// assert!(comment.contains("work-3"));
+/// # Ok(()) }
+/// ```
 pub fn review(cluster: &Cluster, observed: &Observation, planned: &HopPlan) -> String {
     markdown_with_verdict(cluster, observed, &planned.plan, &planned.verdict)
 }
 
 /// Like [`review`], for a plan without its verdict. The verdict is made again.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub fn markdown(cluster: &Cluster, observed: &Observation, plan: &Plan) -> String {
     let verdict = cluster.plan_hop(observed).map(|planned| planned.verdict).unwrap_or_default();
     markdown_with_verdict(cluster, observed, plan, &verdict)

@@ -67,6 +67,18 @@ impl Report {
 ///
 /// # Errors
 /// `to` exists already, a file can't be read or written, a manifest has mistakes, or a layer of an image is damaged.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("platform")]
+/// let mut decisions = fmp::platform::Decisions::default();
+/// decisions.version = Some("23.12".to_owned());
+/// decisions.entrance = Some("web:80".parse()?);
+/// decisions.secrets.push("web:password".parse()?);
+/// let report = fmp::platform::pack("vendor".as_ref(), "archive".as_ref(), &decisions)?;
+/// assert!(report.is_complete(), "{:?}", report.undecided);
+/// # Ok(()) }
+/// ```
 pub fn pack(folder: &Path, to: &Path, decisions: &Decisions) -> Result<Report> {
     if to.symlink_metadata().is_ok() {
         let help = "remove it, or name another folder with `--out`";
@@ -106,6 +118,7 @@ fn notes_about_leftovers(parent: &Path) -> Vec<String> {
 }
 
 /// A warning for each image that the platform's pods use, and that neither its archive nor the bundle has.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub fn missing_images(cluster: &Cluster) -> Vec<Finding> {
     let Some(platform) = &cluster.spec.platform else { return Vec::new() };
     let bundled = cluster.lock.entries().filter_map(|entry| match &entry.kind {

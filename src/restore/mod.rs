@@ -111,6 +111,19 @@ pub async fn check(opened: &Opened<'_>) -> Result<Result<(), Refusal>> {
 ///
 /// # Errors
 /// Another run has the lease, or a host failed. The same call continues an interrupted restore.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("settings-2")]
+/// # fmp::backup(&fmp::Cluster::open("cluster.toml")?, "backups").await?;
+/// # fmp::destroy("cluster.toml", "everything", |_| {}).await?;
+/// let cluster = fmp::Cluster::open("cluster.toml")?;
+/// let opened = fmp::restore::open(&cluster, "storage:latest".as_ref(), Some("key.txt".as_ref())).await?;
+/// // The first `?` is for errors, the second for a refusal.
+/// fmp::restore(&opened).await??;
+/// // Now `fmp::apply::prepare` plans the start of the cluster.
+/// # Ok(()) }
+/// ```
 pub async fn restore(opened: &Opened<'_>) -> Result<Result<(), Refusal>> {
     let Opened { cluster, backup, .. } = opened;
     let connections = cluster.connections()?;

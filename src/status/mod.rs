@@ -22,6 +22,17 @@ use crate::{Cluster, Result, observe::QuestionSet};
 ///
 /// # Errors
 /// The cluster can't be observed. Hosts that do not answer are no error: the status names them.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("replaced")]
+/// let cluster = fmp::Cluster::open_machines("cluster.toml")?;
+/// let status = fmp::status(&cluster).await?;
+/// let down = status.nodes.iter().find(|node| node.ready == Some(false));
+/// assert_eq!(down.map(|node| node.name.as_str()), Some("main-3"));
+/// assert!(!status.healthy);
+/// # Ok(()) }
+/// ```
 pub async fn status(cluster: &Cluster) -> Result<Status> {
     Ok(Status::new(&cluster.spec, &cluster.observe(QuestionSet::Plan).await?))
 }

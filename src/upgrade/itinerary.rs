@@ -47,6 +47,17 @@ pub struct Leg {
 ///
 /// # Errors
 /// The bundle lacks a version on the route.
+///
+/// # Example
+/// ```
+#[doc = in_folder!("route")]
+/// let cluster = fmp::Cluster::open("cluster.toml")?;
+/// let (_, planned) = cluster.observe_and_plan(fmp::observe::QuestionSet::Plan).await?;
+/// let itinerary = fmp::upgrade::itinerary(&cluster, &planned)?.expect("the upgrade has several hops");
+/// print!("{itinerary}");
+/// assert_eq!(itinerary.legs.len(), 3);
+/// # Ok(()) }
+/// ```
 pub fn itinerary(cluster: &Cluster, planned: &HopPlan) -> Result<Option<Itinerary>> {
     let route = cluster.route()?;
     let is_upgrade = planned.plan.standing() != Standing::InSync && hop_of(&planned.plan).is_some();

@@ -19,6 +19,7 @@ use crate::{
 ///
 /// # Errors
 /// The cluster can't be observed.
+#[cfg_attr(all(doc, not(feature = "internals")), doc(hidden))]
 pub async fn obstacles(cluster: &Cluster, observed: &Observation, planned: &HopPlan) -> Result<Option<Obstacles>> {
     let for_checkout = cluster.planner()?.with_checkout(cluster.checkout(observed));
     if !for_checkout.goal().is_before_hop(observed, planned) {
