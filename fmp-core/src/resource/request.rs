@@ -30,6 +30,9 @@ pub struct MachineRequest {
     pub image: Digest,
     /// Whether the processor is emulated, because the hypervisor has no KVM.
     pub is_emulated: bool,
+    /// Whether the image boots only on a processor of the level `x86-64-v3`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_x86_64_v3: bool,
     /// The machine's address.
     pub address: Ipv4Addr,
     /// The prefix length of the machine's network.

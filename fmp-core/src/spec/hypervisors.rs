@@ -141,6 +141,7 @@ impl Spec {
             storage: storage.clone(),
             image: vm.sha256,
             is_emulated: vm.is_emulated,
+            needs_x86_64_v3: vm.system == Some("rocky-10"),
             address: node.address,
             prefix: vm.prefix,
             gateway: vm.gateway,

@@ -125,3 +125,13 @@ fn each_mistake_is_one_problem_that_shows_no_secret() {
         assert!(!shown.contains("canary"), "{shown}");
     }
 }
+
+#[test]
+fn only_rocky_linux_10_asks_for_a_newer_processor() {
+    for (image, is_newer) in [("Rocky-9-GenericCloud", false), ("Rocky-10-GenericCloud", true)] {
+        let text = file(LIBVIRT, "vm.host = 'kvm-1'", "vm.host = 'kvm-1'").replace("debian-13", image);
+        let mut spec = parse("cluster.toml", &text, &Profiles::shipped()).unwrap();
+        spec.hypervisors.as_mut().unwrap().vm.read_login_keys(|_| Ok(KEY.to_owned()));
+        assert_eq!(spec.machine_request(&spec.nodes["main-1"]).unwrap().needs_x86_64_v3, is_newer, "{image}");
+    }
+}

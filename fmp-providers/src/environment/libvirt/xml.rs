@@ -13,7 +13,10 @@ use crate::environment::hypervisor::NewVm;
 pub(super) fn domain(new: &NewVm<'_>) -> String {
     let NewVm { slot, uuid, mac, description, request, .. } = *new;
     // Nehalem is the oldest model with x86-64-v2, and the fastest of those to emulate.
-    let (kind, cpu) = if request.is_emulated {
+    // Haswell is the oldest with x86-64-v3.
+    let (kind, cpu) = if request.is_emulated && request.needs_x86_64_v3 {
+        ("qemu", "<cpu mode='custom' check='none'><model>Haswell-noTSX</model></cpu>")
+    } else if request.is_emulated {
         ("qemu", "<cpu mode='custom' check='none'><model>Nehalem</model></cpu>")
     } else {
         ("kvm", "<cpu mode='host-model'/>")

@@ -21,10 +21,8 @@ pub(super) const EMPTY_DRIVE: &str = "none,media=cdrom";
 const DRIVES: [&str; 5] = ["ide", "sata", "scsi", "virtio", "unused"];
 
 /// The settings that FMP gives every new machine and never changes.
-const FIXED: [(&str, &str); 7] = [
+const FIXED: [(&str, &str); 6] = [
     ("ostype", "l26"),
-    // The default of the API, `kvm64`, lacks instructions that Enterprise Linux 9 needs. This is the default of the web interface.
-    ("cpu", "x86-64-v2-AES"),
     // The kernel of Debian's cloud images finds no CD drive on SATA.
     ("scsihw", "virtio-scsi-single"),
     (SEED_DRIVE, EMPTY_DRIVE),
@@ -101,10 +99,13 @@ impl Config {
 
 /// The parameters that create a machine, except for its id and its pool.
 pub(super) fn creation(new: &NewVm<'_>, image: &str) -> Parameters {
+    // The default of the API, `kvm64`, lacks instructions that Enterprise Linux 9 needs. The web interface has `x86-64-v2-AES`.
+    let cpu = if new.request.needs_x86_64_v3 { "x86-64-v3" } else { "x86-64-v2-AES" };
     let mut parameters = vec![
         ("name", new.slot.name.clone()),
         ("description", new.description.to_owned()),
         ("smbios1", format!("uuid={}", new.uuid)),
+        ("cpu", cpu.to_owned()),
     ];
     parameters.extend(FIXED.map(|(key, value)| (key, value.to_owned())));
     parameters.extend(Config::default().equipment(new.request, image, new.mac));
