@@ -54,7 +54,7 @@ pub async fn destroy(
         }
         Environment::Sim => {
             let path = state_file(&files.file);
-            SimWorld::new(path.clone(), &spec).forget().await.into_diagnostic()?;
+            SimWorld::new(path.clone(), &spec).forget().await.into_diagnostic().kind(ErrorKind::Io)?;
             listener(Message::Progress(&format!("deleted the simulated cluster in {}", path.display())));
         }
     }

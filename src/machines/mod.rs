@@ -18,8 +18,9 @@ use miette::miette;
 
 pub use self::list::{Machine, Machines, State};
 use crate::{
-    Cluster, Result,
+    Cluster, ErrorKind, Result,
     apply::{ApplyError, describe_takeover, take_lease},
+    error::WithKind as _,
     observe::QuestionSet,
 };
 
@@ -184,14 +185,15 @@ async fn observe_node(cluster: &Cluster, node: &NodeName) -> Result<Observation>
     if list::names(&cluster.spec, &observed).contains(node) {
         Ok(observed)
     } else {
-        Err(miette!(help = "`fmp machines` lists the nodes", "there is no node {node}: nothing was changed").into())
+        let help = "`fmp machines` lists the nodes";
+        Err(ErrorKind::NotFound.error(miette!(help = help, "there is no node {node}: nothing was changed")))
     }
 }
 
 fn environment_of(cluster: &Cluster) -> Result<&Arc<dyn Environment>> {
     let help = "docs/BARE_METAL.md shows how to name the BMC of a server";
-    let missing = || miette!(help = help, "cluster.toml names no hypervisor and no BMC: nothing was changed").into();
-    cluster.connections()?.environment.as_ref().ok_or_else(missing)
+    let missing = || miette!(help = help, "cluster.toml names no hypervisor and no BMC: nothing was changed");
+    cluster.connections()?.environment.as_ref().ok_or_else(missing).kind(ErrorKind::Unsupported)
 }
 
 fn outcome(node: &NodeName, result: Result<Applied, Failure>) -> Result<Outcome> {
@@ -202,7 +204,8 @@ fn outcome(node: &NodeName, result: Result<Applied, Failure>) -> Result<Outcome>
             Ok(Outcome::Refused(format!("{}: expected {}, found {}", found.what, found.expected, found.found)))
         }
         Err(failure) => {
-            Err(miette!(help = "`fmp machines` shows the state of the machine", "{node}: {failure}").into())
+            Err(ErrorKind::Host
+                .error(miette!(help = "`fmp machines` shows the state of the machine", "{node}: {failure}")))
         }
     }
 }

@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use fmp_core::{
     NodeName,
-    observed::{Fact, Machine, MachineOrigin},
+    observed::{Fact, Machine, MachineDetail, MachineOrigin},
     resource::{MachineRequest, VirtualMachine},
 };
 use fmp_exec::{Applied, Effect, Environment, Failure, Task, provider::Power};
@@ -146,6 +146,13 @@ async fn observed_machine(bed: &dyn Bed) -> Option<Machine> {
 
 /// Returns whether the test's machine is running, or `None` if the machine does not exist.
 async fn is_running(bed: &dyn Bed) -> Option<bool> {
+    // The plain list has a server as running, since only the cluster can confirm that a BMC belongs to it.
+    if let Some(survey) = bed.environment().machines_in_detail().await
+        && let Some(Fact::Known(machine @ MachineDetail { origin: MachineOrigin::Server, .. })) =
+            survey.machines.get(&bed.node())
+    {
+        return Some(machine.running);
+    }
     observed_machine(bed).await.map(|machine| machine.running)
 }
 
