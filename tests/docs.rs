@@ -1,5 +1,5 @@
-//! Checks `docs/DOCTOR.md`: the page must have a row for every problem, with the words that the doctor prints. The tests in its
-//! rows must exist. Also checks the alerts in `examples/monitoring/`.
+//! Checks `docs/DOCTOR.md`: the page must have a row for every problem, with the words that the doctor prints. Each kind of
+//! problem must have a test. Also checks the alerts in `examples/monitoring/`.
 
 #![expect(clippy::unwrap_used, reason = "an unexpected error makes a test fail")]
 
@@ -8,20 +8,7 @@ use std::{collections::BTreeSet, fs, path::Path};
 use fmp::planner::doctor::Kind;
 
 const PAGE: &str = include_str!("../docs/DOCTOR.md");
-
-/// The files with tests of the doctor's problems.
-const TESTS: [&str; 10] = [
-    "fmp-plan/sim/src/scenario/hypervisors/tests.rs",
-    "fmp-plan/src/doctor/tests.rs",
-    "fmp-plan/src/doctor/tests/backup.rs",
-    "fmp-plan/src/doctor/tests/health.rs",
-    "fmp-plan/src/doctor/tests/keys.rs",
-    "fmp-plan/src/doctor/tests/policies.rs",
-    "fmp-plan/src/doctor/tests/renewal.rs",
-    "fmp-plan/src/doctor/tests/settings.rs",
-    "fmp-plan/src/doctor/tests/share.rs",
-    "tests/real/main.rs",
-];
+const DOCTOR: &str = include_str!("../fmp-plan/src/doctor/mod.rs");
 
 fn read(path: &str) -> String {
     fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap()
@@ -38,13 +25,21 @@ fn sources(folder: &str) -> String {
 fn rows() -> Vec<Vec<&'static str>> {
     let lines = PAGE.lines().filter(|line| line.starts_with("| `"));
     let rows: Vec<Vec<&str>> = lines.map(|line| line.trim_matches('|').split('|').map(str::trim).collect()).collect();
-    assert!(rows.iter().all(|row| row.len() == 5), "{rows:?}");
+    assert!(rows.iter().all(|row| row.len() == 3), "{rows:?}");
     rows
 }
 
 /// Returns all texts in backticks in a cell.
 fn quoted(cell: &str) -> impl Iterator<Item = &str> {
     cell.split('`').skip(1).step_by(2)
+}
+
+/// Returns each kind of problem: the name of its variant, and the word that the doctor prints.
+fn kinds() -> Vec<(&'static str, &'static str)> {
+    let arms = DOCTOR.lines().filter_map(|line| line.trim().strip_prefix("Self::")?.split_once(" => \""));
+    let kinds: Vec<(&str, &str)> = arms.map(|(variant, rest)| (variant, rest.trim_end_matches(['"', ',']))).collect();
+    assert!(kinds.contains(&("EvictionBlocked", Kind::EvictionBlocked.as_str())), "the list of problems is unreadable");
+    kinds
 }
 
 /// The tests on machines apply these files.
@@ -61,33 +56,29 @@ fn the_page_about_network_policies_shows_the_examples() {
 #[test]
 fn every_problem_has_its_row() {
     let told: BTreeSet<&str> = rows().into_iter().flat_map(|row| quoted(row[0])).collect();
-    let source = read("fmp-plan/src/doctor/mod.rs");
-    let words =
-        source.lines().filter_map(|line| line.trim().strip_prefix("Self::")?.split_once(" => \"")?.1.split('"').next());
-    assert_eq!(told, words.collect());
-    assert!(told.contains(Kind::EvictionBlocked.as_str()), "the list of problems could not be read");
+    let words: BTreeSet<&str> = kinds().into_iter().map(|(_, word)| word).collect();
+    assert_eq!(told, words);
 }
 
 #[test]
 fn the_page_uses_the_doctors_messages() {
     let source = sources("fmp-plan/src/doctor") + &sources("fmp-core/src/check");
     for row in rows() {
-        for part in row[2].split('…').map(str::trim).filter(|part| !part.is_empty()) {
+        for part in row[1].split('…').map(str::trim).filter(|part| !part.is_empty()) {
             assert!(source.contains(part), "the doctor never says `{part}`");
         }
     }
 }
 
+/// The doctor's own tests expect a variant. The scenarios with hypervisors expect the printed word.
 #[test]
-fn every_test_that_the_page_names_exists() {
-    let tests: String = TESTS.map(read).concat();
-    for row in rows() {
-        assert!(quoted(row[4]).count() > 0, "{row:?}");
-        for name in quoted(row[4]) {
-            let is_test = tests.contains(&format!("fn {name}()")) || tests.contains(&format!("\"{name}\""));
-            let scenario = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/scenarios").join(name).join("story");
-            assert!(is_test || scenario.exists(), "nothing is called `{name}`");
-        }
+fn every_problem_has_a_test() {
+    let tests = read("fmp-plan/src/doctor/tests.rs") + &sources("fmp-plan/src/doctor/tests");
+    let names = tests.split("Kind::").skip(1).filter_map(|rest| rest.split(|c: char| !c.is_alphanumeric()).next());
+    let expected: BTreeSet<&str> = names.collect();
+    let scenarios = read("fmp-plan/sim/src/scenario/hypervisors/tests.rs");
+    for (variant, word) in kinds() {
+        assert!(expected.contains(variant) || scenarios.contains(&format!(" {word}: ")), "no test expects `{word}`");
     }
 }
 
