@@ -36,11 +36,15 @@ const PLATFORM: &str = include_str!("../fixtures/platform/platform.toml");
 /// The pages whose commands run in a simulated cluster. Each page has a list of the commands that do not exit with 0, with their
 /// exit codes.
 const RUN: &[(&str, &[(&str, i32)])] = &[
-    ("README.md", &[]),
+    ("README.md", &[("fmp plan", 2)]),
     ("docs/OPERATIONS.md", &[]),
     ("docs/SIMULATOR.md", &[("fmp plan", 2), ("fmp doctor", 1)]),
     ("docs/TROUBLESHOOTING.md", &[("fmp doctor", 1)]),
+    ("docs/TUTORIAL.md", &[("fmp plan --out plan.json", 2), ("fmp doctor", 1), ("fmp plan", 2)]),
 ];
+
+/// The beginnings of commands with which a page edits `cluster.toml`.
+const EDITS: [&str; 2] = ["cat >> cluster.toml <<EOF", "sed -i "];
 
 /// The beginnings of commands that can't run in a simulated cluster or in a test, with the reason.
 const ONLY_PARSED: &[(&str, &str)] = &[
@@ -53,7 +57,7 @@ const ONLY_PARSED: &[(&str, &str)] = &[
     ("fmp kubeconfig", "a simulated cluster has no keys"),
 ];
 
-/// The commands that each page with a simulated cluster begins with. They run only once for all pages.
+/// The commands that create a simulated cluster. A page that begins with them gets an empty folder, and any other their result.
 const FIRST_COMMANDS: [&str; 2] = ["fmp init --environment sim", "fmp apply --yes"];
 
 /// A page of the documentation, with its path in the repository.
@@ -73,7 +77,8 @@ fn root() -> &'static Path {
 }
 
 fn pages() -> Vec<Page> {
-    let mut paths: Vec<String> = ["README.md", "CHANGELOG.md", "benches/README.md"].map(str::to_owned).into();
+    let outside_docs = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "benches/README.md"];
+    let mut paths: Vec<String> = outside_docs.map(str::to_owned).into();
     for folder in ["docs", "docs/adr"] {
         let files = fs::read_dir(root().join(folder)).unwrap().map(|file| file.unwrap().file_name());
         let names = files.map(|name| name.into_string().unwrap()).filter(|name| name.ends_with(".md"));
@@ -175,11 +180,10 @@ fn is_only_parsed(command: &str) -> bool {
 fn commands_run_as_the_pages_show_them() {
     for page in pages() {
         let Some(codes) = page.exit_codes() else { continue };
-        let folder = copy_of_simulated_cluster();
         let commands = page.commands();
         let begins = commands.iter().map(|shown| shown.command).filter(|command| command.starts_with("fmp "));
-        let begun = if begins.take(2).eq(FIRST_COMMANDS) { &FIRST_COMMANDS[..] } else { &[] };
-        let mut begun = begun.iter();
+        let creates_cluster = begins.take(2).eq(FIRST_COMMANDS);
+        let folder = if creates_cluster { tempfile::tempdir().unwrap() } else { copy_of_simulated_cluster() };
         for ShownCommand { command, output } in commands {
             if is_only_parsed(command) {
                 assert_eq!(
@@ -189,8 +193,11 @@ fn commands_run_as_the_pages_show_them() {
                 );
                 continue;
             }
-            if begun.as_slice().first() == Some(&command) {
-                begun.next();
+            // The lines below a command with a here-document are its input.
+            if command.ends_with("<<EOF") {
+                assert_eq!(output.last(), Some(&"EOF"), "{}: {command}", page.path);
+                let ran = run(folder.path(), &format!("{command}\n{}\n", output.join("\n")));
+                assert!(ran.status.success(), "{}: {command}\n{}", page.path, all_output(&ran));
                 continue;
             }
             let wanted = codes.iter().find(|(other, _)| *other == command).map_or(0, |(_, code)| *code);
@@ -219,7 +226,8 @@ fn command_line_error(folder: &Path, command: &str) -> Option<String> {
         return own[1..].iter().find(|word| !is_known(word)).map(|word| format!("{script} does not know `{word}`"));
     }
     if own[0] != "fmp" {
-        return (!is_only_parsed(command)).then(|| "this test does not know the program".to_owned());
+        let is_known = is_only_parsed(command) || EDITS.iter().any(|begin| command.starts_with(begin));
+        return (!is_known).then(|| "this test does not know the program".to_owned());
     }
     // The documentation may name an option without the option's value.
     let parses = |line: &str| run(folder, line).status.success();
@@ -409,13 +417,40 @@ fn links_have_existing_targets() {
     }
 }
 
-#[test]
-fn the_readme_links_to_every_page() {
+/// Returns the paths of the pages to which the page at `index` has no link. The index itself and the book's table of contents need
+/// none.
+fn pages_missing_in(index: &str) -> Vec<String> {
     let pages = pages();
-    let readme = pages.iter().find(|page| page.path == "README.md").unwrap();
-    let linked: BTreeSet<String> = links(readme).into_iter().map(|(path, _)| path).collect();
-    for page in pages.iter().filter(|page| page.path.starts_with("docs/") && !page.path.starts_with("docs/adr/")) {
-        assert!(linked.contains(&page.path), "README.md has no link to {}", page.path);
+    let listing = pages.iter().find(|page| page.path == index).unwrap();
+    let linked: BTreeSet<String> = links(listing).into_iter().map(|(path, _)| path).collect();
+    let is_missing = |path: &String| path != index && path != "docs/SUMMARY.md" && !linked.contains(path);
+    pages.into_iter().map(|page| page.path).filter(is_missing).collect()
+}
+
+/// The decisions have an index of their own.
+#[test]
+fn the_index_links_to_every_page() {
+    let mut missing = pages_missing_in("docs/README.md");
+    missing.retain(|path| path != "README.md" && !path.starts_with("docs/adr/0"));
+    assert!(missing.is_empty(), "docs/README.md has no link to {missing:?}");
+}
+
+#[test]
+fn the_book_has_every_page() {
+    let missing = pages_missing_in("docs/SUMMARY.md");
+    assert!(missing.is_empty(), "docs/SUMMARY.md has no link to {missing:?}");
+}
+
+/// The example in `src/lib.rs` is compiled and run as a documentation test.
+#[test]
+fn the_rust_in_the_readme_is_the_example_of_the_library() {
+    let readme = pages().into_iter().find(|page| page.path == "README.md").unwrap();
+    let comments = include_str!("../src/lib.rs").lines().filter_map(|line| line.strip_prefix("//!"));
+    let reference: String = comments.map(|line| format!("{}\n", line.strip_prefix(' ').unwrap_or(line))).collect();
+    let examples = readme.blocks("rust");
+    assert!(!examples.is_empty());
+    for example in examples {
+        assert!(reference.contains(example), "src/lib.rs does not have this example:\n{example}");
     }
 }
 
