@@ -61,7 +61,7 @@ impl Project {
         fs::create_dir(tree.beside("bin")).unwrap();
         symlink(program(), tree.beside("bin/fmp")).unwrap();
         for name in ["gh", "glab"] {
-            let stand_in = fs::canonicalize("tests/pull_requests/client.sh").unwrap();
+            let stand_in = fs::canonicalize("tests/pull_requests/client").unwrap();
             let program = env::var_os("FMP_CLIENTS").map_or(stand_in, |folder| Path::new(&folder).join(name));
             symlink(program, tree.beside("bin").join(name)).unwrap();
         }
