@@ -333,7 +333,16 @@ fn check_toml_block(block: &str, profiles: &mut Profiles) -> Result<(), String> 
             profiles.load(profile).map(|_| ()).map_err(|error| format!("{error:?}"))
         }
         Some(_) | None => {
-            let whole = |base: &str| Ok::<_, String>(merged(table(base)?, &part).to_string());
+            // With hypervisors every node needs a place, so only the nodes of the example count.
+            let has_places = part.get("environment").is_some_and(|environment| environment.get("vm").is_some());
+            let whole = |base: &str| {
+                let mut base = table(base)?;
+                if has_places {
+                    base.remove("nodes");
+                    base["cluster"]["profile"] = "general".into();
+                }
+                Ok::<_, String>(merged(base, &part).to_string())
+            };
             let fits = |base: &str| cluster(&whole(base)?, profiles).map(|_| ());
             fits(SSH).or_else(|ssh| fits(LOCAL).map_err(|local| format!("{ssh}\n{local}")))
         }

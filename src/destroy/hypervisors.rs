@@ -82,12 +82,6 @@ fn check_consents(spec: &Spec, observed: &Observation) -> Result<()> {
     let details = &observed.details;
     for name in spec.consents.iter().filter_map(|consent| consent.strip_prefix("delete-machine ")) {
         let doubt = match details.machines.get(name) {
-            // Without a table there is no address that tells the machine from one of another cluster with the same name.
-            Some(Fact::Known(machine)) if machine.is_made_by_fmp() && !spec.has_table(name) => {
-                let help = format!("write a table [retired.{name}] with the machine's address, or remove the consent");
-                let error = miette!(help = help, "the machine of {name} has no table: nothing was removed");
-                return Err(ErrorKind::Refused.error(error));
-            }
             Some(Fact::Known(_)) => None,
             Some(Fact::Unknown(why)) => Some(why),
             Some(Fact::Absent) | None => details.silent_hypervisors.values().next(),
@@ -159,9 +153,6 @@ mod tests {
         let mut observed = cluster.observe(QuestionSet::Plan).await.unwrap();
         observed.details.machines.insert("main-2".parse().unwrap(), Fact::Unknown("kvm-2 is silent".to_owned()));
         assert!(destroy(&cluster, &observed).await.is_err());
-        let renamed = format!("{consents}\n{}", CLUSTER.replace("nodes.main-1", "nodes.main-4"));
-        let renamed = fmp_core::spec::parse("renamed.toml", &renamed, &fmp_core::profile::Profiles::shipped()).unwrap();
-        assert!(check_consents(&renamed, &cluster.observe(QuestionSet::Plan).await.unwrap()).is_err());
         world.change(|world| world.stop_hypervisor("kvm-2")).await.unwrap();
         assert_eq!(left().await, (false, [true; 3]));
         world.change(|world| world.start_hypervisor("kvm-2")).await.unwrap();

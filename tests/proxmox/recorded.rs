@@ -118,7 +118,7 @@ async fn a_message_in_the_status_line_is_read() {
     assert_eq!(error.to_string(), "the hypervisor pve1 does not answer: No route to host");
 }
 
-/// fakepve does not report privileges. The answers have the form of `permissions` in Proxmox's `AccessControl.pm`.
+/// The added answers have the form of `permissions` in Proxmox's `AccessControl.pm`.
 #[tokio::test]
 async fn a_free_id_proves_absence_only_to_a_token_that_would_see_the_machine() {
     for (privilege, is_proof) in [("VM.Audit", true), ("VM.Allocate", false)] {

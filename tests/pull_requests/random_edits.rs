@@ -172,6 +172,19 @@ struct Outline {
     waiting: Vec<String>,
 }
 
+impl Outline {
+    /// A revision without `[packages]` does not say which packages the hosts have, so its plan installs all. Drops those that the
+    /// `live` plan does not need, and returns whether there were any.
+    fn drop_installed_packages(&mut self, live: &Self) -> bool {
+        let count = self.changes.len();
+        self.changes.retain(|change| !change.0.contains("/package/") || live.changes.contains(change));
+        if count > 0 && self.changes.is_empty() && self.waiting.is_empty() {
+            self.standing = Standing::InSync;
+        }
+        self.changes.len() < count
+    }
+}
+
 fn outline(planned: &HopPlan) -> Outline {
     let Plan { changes, steps, consents, waiting, .. } = &planned.plan;
     Outline {
@@ -222,7 +235,9 @@ async fn compare_and_apply(tree: &Repository, world: &MemoryWorld, counts: &mut 
     count("with consents", !first.consents.is_empty());
     for expected in forecast.plans() {
         let (observed, live) = live_plan(&cluster, world);
-        assert_eq!(outline(expected), outline(&live), "{}", edit());
+        let (mut expected, found) = (outline(expected), outline(&live));
+        count("with packages that the hosts had", expected.drop_installed_packages(&found));
+        assert_eq!(expected, found, "{}", edit());
         if !is_possible {
             return false;
         }
