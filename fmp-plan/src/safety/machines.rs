@@ -30,7 +30,14 @@ pub fn permit_switch_off(spec: &Spec, observation: &Observation, name: &NodeName
     let has_member = observation.etcd.known().map(|etcd| etcd.members.contains_key(&node.peer_url()));
     let is_main = spec.has_role(name.as_str(), Role::Main) || has_member.unwrap_or(node.role == Role::Main);
     let disrupts = if is_main { capabilities_of_unit(name, ETCD) } else { BTreeSet::new() };
-    if let Verdict::Unsafe(refusal) = permit(spec, observation, &disrupts) {
+    // Every working node needs the consent to its outage here. So that consent gives up the API only if there is one main.
+    let mut strict = spec.clone();
+    let has_spare_mains = spec.mains().count() > 1;
+    if has_spare_mains {
+        strict.consents.clear();
+    }
+    if let Verdict::Unsafe(mut refusal) = permit(&strict, observation, &disrupts) {
+        refusal.consent.take_if(|_| has_spare_mains);
         return Err(waits(refusal.to_string()));
     }
     let may_work = match &observation.api {
