@@ -311,6 +311,20 @@ fn merged(mut base: Table, part: &Table) -> Table {
     base
 }
 
+/// Gives each node of `base` a place, if `part` names hypervisors.
+fn with_places(mut base: Table, part: &Table) -> Table {
+    let Some(environment) = part.get("environment").filter(|environment| environment.get("vm").is_some()) else {
+        return base;
+    };
+    for (id, (_, node)) in (900..).zip(base["nodes"].as_table_mut().unwrap()) {
+        let place = environment
+            .get("hosts")
+            .map_or(format!("host = 'pve1'\nid = {id}"), |hosts| format!("host = {}", hosts[0]));
+        node.as_table_mut().unwrap().insert("vm".to_owned(), table(&place).unwrap().into());
+    }
+    base
+}
+
 fn table(text: &str) -> Result<Table, String> {
     text.parse().map_err(|error: toml::de::Error| error.to_string())
 }
@@ -333,16 +347,7 @@ fn check_toml_block(block: &str, profiles: &mut Profiles) -> Result<(), String> 
             profiles.load(profile).map(|_| ()).map_err(|error| format!("{error:?}"))
         }
         Some(_) | None => {
-            // With hypervisors every node needs a place, so only the nodes of the example count.
-            let has_places = part.get("environment").is_some_and(|environment| environment.get("vm").is_some());
-            let whole = |base: &str| {
-                let mut base = table(base)?;
-                if has_places {
-                    base.remove("nodes");
-                    base["cluster"]["profile"] = "general".into();
-                }
-                Ok::<_, String>(merged(base, &part).to_string())
-            };
+            let whole = |base: &str| Ok::<_, String>(merged(with_places(table(base)?, &part), &part).to_string());
             let fits = |base: &str| cluster(&whole(base)?, profiles).map(|_| ());
             fits(SSH).or_else(|ssh| fits(LOCAL).map_err(|local| format!("{ssh}\n{local}")))
         }
