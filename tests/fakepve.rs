@@ -51,7 +51,6 @@ impl Folder {
         command.current_dir(self.0.path()).env("XDG_STATE_HOME", self.0.path()).args(["--store", "store"]);
         let output = command.args(args.split(' ')).output().unwrap();
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        println!("$ fmp {args}\n{}", text.lines().take(30).map(|line| format!("{line}\n")).collect::<String>());
         let line = text.split_whitespace().filter(|word| *word != "│").collect::<Vec<_>>().join(" ");
         assert_eq!(output.status.code(), Some(code), "{text}");
         assert!(words.iter().all(|words| line.contains(words)) && !line.contains("canary"), "{words:?}: {text}");
