@@ -43,7 +43,7 @@ says_not() { ! has_said "$1" || die "fmp said '$1': $(cat "$folder/output")"; }
 table() {
     printf '[%s.main-%s]\nrole = "main"\naddress = "198.18.0.1%s"\n' "$1" "$2" "$2"
     printf 'ssh = { user = "root", identity = "file:%s", host-key = "%s" }\n' \
-        "$state/operator_key" "$(cut -d ' ' -f 1,2 "$folder/h-$2.pub")"
+        "$state/operator_key" "$(grep --only-matching 'ssh-ed25519 [A-Za-z0-9+/=]*' "$folder/h-$2.pub")"
     [[ -z ${3-} ]] || printf 'bmc = { url = "%s", user = "fmp", password = "file:password", fingerprint = "%s" }\n' \
         "$systems/$3" "$(openssl x509 -in "$folder/certificate.pem" -noout -fingerprint -sha256 | cut -d = -f 2)"
 }
